@@ -16,7 +16,7 @@ namespace kv::sockets {
 void Connection::on_event(evutil_socket_t, short what, void* self) {
   EventLoop::begin_turn();
   auto* const connection = static_cast<Connection*>(self);
-  connection->stream_.readiness().note_event(what);
+  connection->stream_.readiness().on_event(what);
   connection->serve();
 }
 

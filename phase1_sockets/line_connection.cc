@@ -49,7 +49,7 @@ void LineConnection::malformed(std::size_t bytes) {
 
 // --- the limits of a turn ------------------------------------------------------------------------
 
-bool LineConnection::may_go_on() {
+bool LineConnection::may_continue() {
   // The turn ends after its share of requests, or when too much output waits (back-pressure).
   const std::size_t waiting_bytes = output_->size() + conversation_.queue().parked_bytes();
   if (requests_left_ == 0 || waiting_bytes >= output_bytes_max()) {

@@ -24,7 +24,7 @@ class LineConnection final : public Connection, private LineOwner {
 
  private:
   // The conversation calls these.
-  bool may_go_on() override;
+  bool may_continue() override;
   void submit(std::uint64_t number, Command& command) override;
   void malformed(std::size_t bytes) override;
   Store* near_store() override { return context_.near_store; }
@@ -52,7 +52,7 @@ class LineConnection final : public Connection, private LineOwner {
   void on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space);
   /// Takes a reply that did not come during submit(). If it does not fit, it is empty.
   void answer_late(std::uint64_t number, const Reply& reply, ReplySpace space);
-  void submit_again(std::uint64_t number, Command& command, AnswerQueue::Place place);
+  void submit_again(std::uint64_t number, Command& command, AnswerQueue::Position position);
 
   LineConversation conversation_;
   Bytes* output_ = nullptr;  // answers go here while feed() runs

@@ -46,12 +46,12 @@ void declare(host::Flags& flags, Settings& settings) {
                ? Error{"--when-full evict: needs --memory-max"}
                : Result<>{};
   });
-  flags.add("--request-timeout", door.request_patience,
+  flags.add("--request-timeout", door.request_timeout,
             "from a request's first byte to its last; 0s: for ever");
-  flags.add("--write-timeout", door.progress_patience,
+  flags.add("--write-timeout", door.progress_timeout,
             "until a client takes some of its answers; 0s: for ever");
-  flags.add("--idle-timeout", door.idle_patience, "between requests; 0s: for ever");
-  flags.add("--drain-timeout", door.drain_patience,
+  flags.add("--idle-timeout", door.idle_timeout, "between requests; 0s: for ever");
+  flags.add("--drain-timeout", door.drain_timeout,
             "after SIGTERM: to answer what has arrived and send it");
 }
 
@@ -121,6 +121,6 @@ int main(int argc, char** argv) {
   const auto make_parts = [&settings](sockets::Server& server) {
     return std::make_unique<sockets::StoreParts>(settings, server.log());
   };
-  return sockets::run_server("phase1_server", settings.door.drain_patience,
+  return sockets::run_server("phase1_server", settings.door.drain_timeout,
                              {settings.server, "phase=1", make_parts});
 }

@@ -89,7 +89,7 @@ CallResult TcpTransport::await_answer(CallDeadline& deadline) {
       return time_out();
     }
     if (!readable) {
-      notice.tell(events_, client::advice_silent(client::Protocol::tcp, server_));
+      notice.report(events_, client::advice_silent(client::Protocol::tcp, server_));
     }
   }
 }

@@ -33,14 +33,14 @@ inline ByteView TcpStream::receive_from_socket() {
   if (got > 0) [[likely]] {
     const auto bytes = static_cast<std::size_t>(got);
     context_.counters.bytes_in.add(bytes);
-    readiness_.note_received(/*filled_buffer=*/bytes == read_bytes_max);
+    readiness_.on_received(/*filled_buffer=*/bytes == read_bytes_max);
     has_progress_ = is_trusted_;
     return {buffer, bytes};
   }
   if (got == 0 && !read_ahead_) {  // the client has sent its FIN, but it may still wait for answers
-    readiness_.note_fin_received();
+    readiness_.on_fin_received();
   } else if (got == 0 || errno == EAGAIN) {  // nothing has arrived, or the FIN must wait its turn
-    readiness_.note_empty();
+    readiness_.on_empty();
   } else if (errno != EINTR) {
     failure_ = Failure::reset;
   }
@@ -78,7 +78,7 @@ bool TcpStream::send_to_socket(Bytes& out) {
     }
     sent = taken < 0 ? 0 : static_cast<std::size_t>(taken);
     context_.counters.bytes_out.add(sent);
-    readiness_.note_sent(/*took_all=*/sent == out.size());
+    readiness_.on_sent(/*took_all=*/sent == out.size());
     has_progress_ = has_progress_ || sent > 0;
   }
   keep_unsent(out, sent);

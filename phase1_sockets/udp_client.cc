@@ -47,7 +47,7 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
         CallResult result{.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
         if (attempts.sent - attempts.refused > 1) {
           result.copies_under_way = true;
-          client::note_sent_twice(command.verb, result);
+          client::mark_sent_twice(command.verb, result);
         }
         return result;
       }
@@ -57,7 +57,7 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
       return give_up(attempts);
     }
     if (host::run_now() >= notice.due()) {
-      notice.tell(events_, advice(attempts));
+      notice.report(events_, advice(attempts));
     }
   }
 }

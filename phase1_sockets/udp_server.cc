@@ -170,7 +170,7 @@ std::size_t UdpServer::send_some(std::size_t first) {
   const std::size_t count = std::min(batch_max, outgoing_.size() - first);
   std::array<iovec, batch_max> buffers;
   std::array<mmsghdr, batch_max> headers;
-  std::array<ControlRoom, batch_max> controls;
+  std::array<ControlBuffer, batch_max> controls;
   for (std::size_t i = 0; i < count; ++i) {
     Outgoing& one = outgoing_[first + i];
     buffers[i] = {.iov_base = output_.data() + one.begin, .iov_len = one.bytes};

@@ -123,7 +123,7 @@ class UdpServer final : private Again {
   std::array<mmsghdr, batch_max> headers_{};
   std::array<iovec, batch_max> buffers_{};
   std::array<Request, batch_max> requests_{};
-  std::vector<ControlRoom> controls_;  // empty unless the socket reports destinations
+  std::vector<ControlBuffer> controls_;  // empty unless the socket reports destinations
 
   Bytes output_;
   std::vector<Outgoing> outgoing_;

@@ -33,7 +33,7 @@ void append_header(Bytes& out, const FrameHeader& header) {
   put_number(bytes + 7, static_cast<std::uint8_t>(header.code));
   put_number(bytes + 8, header.method);
   put_number(bytes + 10, header.metadata_bytes);
-  put_number(bytes + 12, header.patience_us);
+  put_number(bytes + 12, header.timeout_us);
   put_number(bytes + 16, header.id);
   out.append(bytes, sizeof bytes);
 }
@@ -63,7 +63,7 @@ Result<FrameHeader> read_header(ByteView bytes) {
       .code = static_cast<Code>(code),
       .method = get_number<std::uint16_t>(at + 8),
       .metadata_bytes = get_number<std::uint16_t>(at + 10),
-      .patience_us = get_number<std::uint32_t>(at + 12),
+      .timeout_us = get_number<std::uint32_t>(at + 12),
       .id = get_number<std::uint64_t>(at + 16),
   };
   if (version != protocol_version) {
@@ -87,7 +87,7 @@ Result<FrameHeader> read_header(ByteView bytes) {
 
 /// Each growth copies what has arrived, so partial_ grows in large steps. It does not trust the
 /// header alone, or a few bytes could claim megabytes.
-void FrameStream::make_room(std::size_t arrived, std::size_t frame_bytes) {
+void FrameStream::reserve_buffer(std::size_t arrived, std::size_t frame_bytes) {
   constexpr std::size_t growth = 16;
   if (arrived > partial_.capacity()) {
     partial_.reserve(std::min(frame_bytes, growth * arrived));
@@ -97,7 +97,7 @@ void FrameStream::make_room(std::size_t arrived, std::size_t frame_bytes) {
 void FrameStream::top_up(ByteView& bytes, std::size_t size) {
   const std::size_t missing = size - std::min(size, partial_.size());
   const ByteView taken = bytes.substr(0, missing);
-  make_room(partial_.size() + taken.size(), size);
+  reserve_buffer(partial_.size() + taken.size(), size);
   partial_.append(taken);
   bytes.remove_prefix(taken.size());
 }

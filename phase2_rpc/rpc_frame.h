@@ -7,7 +7,7 @@
 //   7  code           u8    an answer's Code
 //   8  method         u16
 //   10 metadata_bytes u16   length of the metadata
-//   12 patience_us    u32   the call's timeout: the time left, so clocks need not agree
+//   12 timeout_us    u32   the call's timeout: the time left, so clocks need not agree
 //   16 id             u64   the call ID, which the answer repeats
 //
 // All numbers are little-endian.
@@ -53,7 +53,7 @@ struct FrameHeader {
   Code code = Code::ok;
   std::uint16_t method = 0;
   std::uint16_t metadata_bytes = 0;
-  std::uint32_t patience_us = timeout_unlimited_us;  // the timeout
+  std::uint32_t timeout_us = timeout_unlimited_us;  // the timeout
   std::uint64_t id = 0;
 
   bool operator==(const FrameHeader&) const = default;
@@ -105,7 +105,7 @@ class FrameStream {
     }
     while (const std::size_t needed = whole_frame_bytes(bytes)) {
       if (needed > bytes.size()) {
-        make_room(bytes.size(), needed);
+        reserve_buffer(bytes.size(), needed);
         break;
       }
       if (!may_continue()) {
@@ -130,7 +130,7 @@ class FrameStream {
  private:
   /// Moves bytes from the front of `bytes` until partial_ has `size` of them.
   void top_up(ByteView& bytes, std::size_t size);
-  void make_room(std::size_t arrived, std::size_t frame_bytes);
+  void reserve_buffer(std::size_t arrived, std::size_t frame_bytes);
 
   /// Returns the length of the frame at the front of `bytes`, or 0 if its header is incomplete or
   /// invalid. An invalid header sets error_.

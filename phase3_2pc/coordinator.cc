@@ -95,7 +95,7 @@ void Coordinator::record_commits(Effects& out) {
     persisting_.push_back({last_flush_, sequence});
   }
   voted_.clear();
-  outbox_.tell_self_when_durable({boot_, last_flush_});  // arrives at on_durable()
+  outbox_.send_to_self_when_durable({boot_, last_flush_});  // arrives at on_durable()
 }
 
 void Coordinator::decide_commit(Entry& entry) {

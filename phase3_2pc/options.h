@@ -25,7 +25,7 @@ enum class Presumed : std::uint8_t { abort, commit };
 
 struct TwoPhaseOptions {
   std::uint64_t seed = 1;
-  Level note_level = Level::info;  // lower levels are not built
+  Level log_level = Level::info;  // lower levels are not built
   Conflict conflict = Conflict::home;
   Presumed presumed = Presumed::abort;
   Witness* witness = nullptr;  // must outlive the replica
@@ -42,7 +42,7 @@ struct TwoPhaseOptions {
   Duration resend_after = std::chrono::milliseconds{30};
   Duration acknowledge_after = std::chrono::milliseconds{5};  // at most; see Outbox
   Duration gather_for = std::chrono::milliseconds{10};        // at most; see UpdateScheduler
-  Duration vote_patience = std::chrono::milliseconds{1000};   // then the transaction aborts
+  Duration vote_timeout = std::chrono::milliseconds{1000};    // then the transaction aborts
   Duration silence = std::chrono::milliseconds{1000};      // of a member; then updates are refused
   Duration inquire_after = std::chrono::milliseconds{60};  // without a decision; then repeatedly
   Duration forward_again_after = std::chrono::milliseconds{120};
@@ -56,8 +56,8 @@ struct TwoPhaseOptions {
   Duration retry_pause_max = std::chrono::milliseconds{4};
 
   // For changes of the members (see DiskIdentity and MemberChanges):
-  Duration listen = std::chrono::milliseconds{400};    // before a new cluster begins
-  Duration change_patience = std::chrono::seconds{4};  // then the operator must ask again
+  Duration listen = std::chrono::milliseconds{400};   // before a new cluster begins
+  Duration change_timeout = std::chrono::seconds{4};  // then the operator must ask again
   Duration change_stall = std::chrono::seconds{2};  // without progress; then the change is given up
   Duration farewell = std::chrono::seconds{2};  // how long removed nodes are still told about it
 
@@ -65,12 +65,12 @@ struct TwoPhaseOptions {
   // answer. A slow link, a slow disk or a busy replica extends these timeouts and the one for
   // votes: see TimeoutSlack.
   /// The timeout of an update with all its retries.
-  Duration request_patience = std::chrono::milliseconds{1500};
+  Duration request_timeout = std::chrono::milliseconds{1500};
   Duration turn_min = std::chrono::milliseconds{150};  // how much of it must be left to begin
   /// The timeout of a forwarded update. It is longer than the home's own.
-  Duration forward_patience = std::chrono::milliseconds{1700};
-  Duration denial_patience = std::chrono::milliseconds{300};  // see Denials
-  Duration read_patience = std::chrono::milliseconds{1500};   // for a GET whose key is in doubt
+  Duration forward_timeout = std::chrono::milliseconds{1700};
+  Duration denial_timeout = std::chrono::milliseconds{300};  // see Denials
+  Duration read_timeout = std::chrono::milliseconds{1500};   // for a GET whose key is in doubt
 
   // Limits. Beyond them, requests are refused as unavailable.
   /// The byte budget of the updates that hold locks at their coordinator. Further updates wait

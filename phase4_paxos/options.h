@@ -34,7 +34,7 @@ enum class ReadsBy : std::uint8_t {
 
 struct PaxosOptions {
   std::uint64_t seed = 0;
-  Level note_level = Level::info;
+  Level log_level = Level::info;
   AcceptorMemory acceptor = AcceptorMemory::durable;
 
   Leadership leadership = Leadership::one;
@@ -61,12 +61,12 @@ struct PaxosOptions {
   /// After so long without a leader, commands are given up. It is shorter than the host's timeout,
   /// because the host knows less about what is certain. A write gets this time again when it is
   /// sent.
-  Duration command_patience = std::chrono::seconds{4};
+  Duration command_timeout = std::chrono::seconds{4};
   /// How often a node that wants to become a member sends its request, and asks for chosen values.
   /// A learner that waits for a snapshot to begin asks as often.
   Duration knock_every = std::chrono::milliseconds{250};
   /// A snapshot transfer ends if its receiver asks for nothing for so long.
-  Duration image_patience = std::chrono::seconds{5};
+  Duration snapshot_transfer_timeout = std::chrono::seconds{5};
 
   /// How many slots may be proposed and not yet chosen. Few, so that commands collect meanwhile.
   std::uint64_t pipeline_slots = 4;

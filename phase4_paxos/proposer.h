@@ -162,7 +162,7 @@ class Proposer final : public Role {
   void on_port_refuses(Instant now, NodeId node, RoleOutput& output);
 
   ProposerView view() const;
-  void note_stage(const char* event, const char* why, RoleOutput& output) const;
+  void log_stage(const char* event, const char* why, RoleOutput& output) const;
 
   const NodeId self_;
   const PaxosOptions& options_;

@@ -12,7 +12,7 @@
 //   Confirm          leader → follower      for reads: am I still the leader?
 //   Confirmed        follower → leader      the answer, which does not wait for the disk
 //
-// There are also introductions (common/replica/members/introduction.h), which tell a replica's
+// There are also handshakes (common/replica/members/handshake.h), which tell a replica's
 // disk. Answers have the disk too, because a promise of one disk does not count for another disk of
 // the same node.
 #pragma once

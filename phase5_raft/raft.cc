@@ -47,7 +47,7 @@ void Raft::start(Instant now, Effects& out) {
   election_timer_.set_heard_at(now);
   last_new_entry_ = {};  // The recovered entries came from no leader of this run.
   as_follower_.snapshot_receiver().resume(now);
-  note_start(view(), out);
+  log_start(view(), out);
 }
 
 /// Runs the rules of figure 2 that depend on time, and sends the messages that are due.
@@ -86,7 +86,7 @@ void Raft::tick_as_leader(Instant now, Effects& out) {
 }
 
 /// Figure 2, all servers: if commitIndex > lastApplied, increment lastApplied, and apply
-/// log[lastApplied] to the state machine. RaftNode::apply_committed() applies each entry that this
+/// log[lastApplied] to the state machine. RaftStore::apply_committed() applies each entry that this
 /// returns. Figure 2, leaders: it responds to the client after the entry is applied.
 std::optional<EntryView> Raft::next_to_apply() {
   if (commit_ <= applied_) {
@@ -156,7 +156,7 @@ void Raft::follow(Instant now, Term term, NodeId leader, Effects& out) {
     return as_follower_.on_contradiction(leader, out);
   }
   if (leader != leader_) {
-    note_follower(view(), leader, name_of(was), out);
+    log_follower(view(), leader, name_of(was), out);
   }
   leader_ = leader;
   // Raft 5.2: a server remains a follower as long as it receives valid RPCs from a leader.
@@ -172,7 +172,7 @@ void Raft::step_down(Instant now, const char* why, Effects& out) {
   leader_ = {};
   as_leader_->end();
   as_leader_.reset();
-  note_step_down(view(), why, out);
+  log_step_down(view(), why, out);
   reset_election_timer(now);
 }
 

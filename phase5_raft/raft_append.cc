@@ -66,14 +66,14 @@ void Raft::store_entries(Index previous, ByteView entries, Effects& out) {
   // different terms), delete the existing entry and all that follow it.
   if (previous < log_.last()) {
     check(previous >= commit_);  // State Machine Safety: a committed entry is never deleted.
-    note_truncation(view(), previous, out);
+    log_truncation(view(), previous, out);
     delete_entries_after(previous);
   }
   // Figure 2, AppendEntries 4: append any new entries not already in the log.
   append_to_log(entries);
   // Figure 2: the log is updated on stable storage before responding to RPCs.
   out.records.push_back(encode_record({.previous = previous, .commit = commit_}, entries));
-  note_append(view(), out);
+  log_append(view(), out);
 }
 
 /// The paper refuses a message that has overtaken others. admit_entries() holds it back instead,
@@ -86,7 +86,7 @@ bool Raft::store_early_entries(Effects& out) {
       continue;
     }
     if (!well_formed(append->entries)) {
-      note_bad_message(view(), "malformed", out);
+      log_bad_message(view(), "malformed", out);
       return false;
     }
     store_entries(append->previous, append->entries, out);
@@ -138,7 +138,7 @@ void Raft::advance_commit(Index commit) {
 void Raft::send_pending_reply(Effects& out) {
   if (as_follower_.owes_reply()) {
     as_follower_.clear_owed_reply();
-    as_follower_.tell_leader_if_stopping(out);
+    as_follower_.notify_leader_if_stopping(out);
     reply_success(out);
   }
 }
@@ -155,7 +155,7 @@ void Raft::reply_success(Effects& out) const {
 /// Raft 5.3: a rejection can carry a hint, so that the leader needs one AppendEntries for each
 /// conflicting term rather than for each entry. Our hint is the last entry that may still match.
 void Raft::reply_false(NodeId to, const AppendEntries& append, Effects& out) const {
-  note_refusal(view(), to, append, out);
+  log_refusal(view(), to, append, out);
   const Index hint = log_.last_up_to(append.previous, append.previous_term);
   check(hint >= log_.base() && hint <= log_.last());
   const Appended reply{.term = term_,

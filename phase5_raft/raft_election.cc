@@ -30,7 +30,7 @@ void Raft::ask_for_pre_votes(Instant now, Effects& out) {
   const RequestVote request{
       .term = term_ + 1, .last_index = log_.last(), .last_term = log_.last_term(), .pre = true};
   candidacy_.request_votes(now, request, membership(), out);
-  note_pre_candidate(view(), out);
+  log_pre_candidate(view(), out);
 }
 
 /// Thesis 9.6: a candidate only increments its term if it first learns from a majority that they
@@ -58,7 +58,7 @@ void Raft::campaign(Instant now, bool transfer, Effects& out) {
   RequestVote request{.term = term_, .last_index = log_.last(), .last_term = log_.last_term()};
   request.transfer = transfer;
   candidacy_.request_votes(now, request, membership(), out);
-  note_candidate(view(), out);
+  log_candidate(view(), out);
 }
 
 void Raft::on(Instant now, NodeId from, const Vote& vote, Effects& out) {
@@ -109,7 +109,7 @@ void Raft::become_leader(Instant now, Effects& out) {
   // Figure 2: nextIndex[] and matchIndex[] are reinitialized after an election.
   as_leader_.emplace(now, view(), cross_term_, election_timer_.disk_delay());
   update_followers(now);
-  note_leader(view(), candidacy_.votes(), out);
+  log_leader(view(), candidacy_.votes(), out);
   // Raft 8: the leader appends a no-op entry. Figure 2, leaders: upon election, send initial
   // AppendEntries RPCs to each server. They are due at once, so the next tick() sends them.
   begin_term(now);
@@ -146,7 +146,7 @@ void Raft::on(Instant now, NodeId from, const RequestVote& request, Effects& out
     // Figure 2, followers: granting a vote restarts the election timeout.
     reset_election_timer(now);
   }
-  note_vote(view(), from, request, granted, out);
+  log_vote(view(), from, request, granted, out);
   out.send_after_sync(from, disks_.encode_reply(Vote{.term = term_, .granted = granted}));
 }
 
@@ -158,7 +158,7 @@ void Raft::answer_pre_vote(Instant now, NodeId from, const RequestVote& request,
   const bool granted = !ignored && request.term > term_ && up_to_date(request);
   adjust_own_election(now, from, request, granted);
   if (!ignored) {
-    note_vote(view(), from, request, granted, out);
+    log_vote(view(), from, request, granted, out);
     const Vote vote{.term = granted ? request.term : term_, .granted = granted, .pre = true};
     out.send_after_sync(from, disks_.encode_reply(vote));
   }

@@ -63,7 +63,7 @@ void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects&
   // The leader's process seems to have ended, so the election starts early. If the leader is alive,
   // the others still hear it and give no pre-votes, and its next message undoes this.
   if (from_leader && signal.event == wire::LinkEvent::refused) {
-    note_leader_given_up(view(), out);
+    log_leader_given_up(view(), out);
     election_timer_.on_leader_gone(now);
     leader_ = {};
     as_follower_.clear_owed_reply();
@@ -112,7 +112,7 @@ bool Raft::admit_entries(Instant now, const AppendEntries& append, Effects& out)
     return false;
   }
   if (!well_formed(append.entries) && has_previous(append)) {
-    note_bad_message(view(), "malformed", out);
+    log_bad_message(view(), "malformed", out);
     return false;
   }
   return as_follower_.admit_leaders_entries(append, out);
@@ -182,7 +182,7 @@ void Raft::on(Instant now, NodeId from, const TimeoutNow& timeout, Effects& out)
   if (leads()) {
     return;
   }
-  as_follower_.tell_leader_if_stopping(out);
+  as_follower_.notify_leader_if_stopping(out);
   const bool from_leader = timeout.term == term_ && from == leader_ && role_ == Role::follower;
   if (from_leader && election_timer_.may_campaign() && !as_follower_.is_stopping()) {
     campaign(now, /*transfer=*/true, out);
@@ -195,7 +195,7 @@ bool Raft::resign(Instant now, Instant until, Effects& out) {
   if (leads()) {
     return as_leader_->resign(now, until);
   }
-  as_follower_.tell_leader_if_stopping(out);
+  as_follower_.notify_leader_if_stopping(out);
   return true;
 }
 

@@ -45,16 +45,16 @@ std::size_t RaftLog::offset_of(Index index) const {
   return index - base_ - 1;
 }
 
-ByteView RaftLog::whole_at(const Place& place) const {
-  return ByteView{chunks_[place.chunk - first_chunk_]}.substr(place.offset, place.bytes);
+ByteView RaftLog::whole_at(const EntryLocation& location) const {
+  return ByteView{chunks_[location.chunk - first_chunk_]}.substr(location.offset, location.bytes);
 }
 
 std::size_t RaftLog::bytes_behind(Index index) const {
-  return index >= last() ? 0 : next_start() - places_[offset_of(index + 1)].start;
+  return index >= last() ? 0 : next_start() - locations_[offset_of(index + 1)].start;
 }
 
 std::uint64_t RaftLog::next_start() const {
-  return places_.empty() ? 0 : places_.back().start + places_.back().bytes;
+  return locations_.empty() ? 0 : locations_.back().start + locations_.back().bytes;
 }
 
 std::optional<Term> RaftLog::term_at(Index index) const {
@@ -64,11 +64,11 @@ std::optional<Term> RaftLog::term_at(Index index) const {
   if (index < base_ || index > last()) {
     return std::nullopt;
   }
-  return places_[offset_of(index)].term;
+  return locations_[offset_of(index)].term;
 }
 
 EntryView RaftLog::at(Index index) const {
-  ByteView whole = whole_at(places_[offset_of(index)]);
+  ByteView whole = whole_at(locations_[offset_of(index)]);
   const std::optional<EntryView> entry = take_entry(whole);
   check(entry.has_value());
   return *entry;
@@ -91,15 +91,15 @@ void RaftLog::append(Term term, EntryKind kind, ByteView payload) {
   const std::size_t offset = chunk.size();
   append_entry(chunk, term, kind, payload);
   const std::size_t bytes = chunk.size() - offset;
-  places_.push_back({term, next_start(),
-                     first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
-                     static_cast<std::uint32_t>(offset), static_cast<std::uint32_t>(bytes)});
+  locations_.push_back({term, next_start(),
+                        first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
+                        static_cast<std::uint32_t>(offset), static_cast<std::uint32_t>(bytes)});
 }
 
 void RaftLog::append(const EntryView& entry) {
   check(entry.term >= last_term());
   Bytes& chunk = chunk_for(entry.whole.size());
-  places_.push_back(
+  locations_.push_back(
       {entry.term, next_start(), first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
        static_cast<std::uint32_t>(chunk.size()), static_cast<std::uint32_t>(entry.whole.size())});
   chunk.append(entry.whole);
@@ -112,30 +112,30 @@ void RaftLog::truncate_after(Index index) {
   }
   ++truncations_;
   while (last() > index) {
-    const Place& place = places_.back();
-    while (first_chunk_ + chunks_.size() - 1 > place.chunk) {
+    const EntryLocation& location = locations_.back();
+    while (first_chunk_ + chunks_.size() - 1 > location.chunk) {
       chunks_.pop_back();
     }
-    chunks_.back().resize(place.offset);
-    places_.pop_back();
+    chunks_.back().resize(location.offset);
+    locations_.pop_back();
   }
 }
 
 void RaftLog::drop_through(Index index) {
   check(index <= last());
   while (base_ < index) {
-    const Place& place = places_.front();
-    base_term_ = place.term;
+    const EntryLocation& location = locations_.front();
+    base_term_ = location.term;
     ++base_;
-    places_.pop_front();
+    locations_.pop_front();
   }
   drop_unused_chunks();
 }
 
 void RaftLog::drop_unused_chunks() {
-  const std::uint32_t used = places_.empty()
+  const std::uint32_t used = locations_.empty()
                                  ? first_chunk_ + static_cast<std::uint32_t>(chunks_.size())
-                                 : places_.front().chunk;
+                                 : locations_.front().chunk;
   while (first_chunk_ < used) {
     spare_ = std::move(chunks_.front());
     chunks_.pop_front();
@@ -147,10 +147,10 @@ void RaftLog::drop_unused_chunks() {
 }
 
 void RaftLog::reset(Index base, Term base_term) {
-  truncations_ += places_.empty() ? 0 : 1;
+  truncations_ += locations_.empty() ? 0 : 1;
   base_ = base;
   base_term_ = base_term;
-  places_.clear();
+  locations_.clear();
   chunks_.clear();
   first_chunk_ = 0;
 }
@@ -158,14 +158,14 @@ void RaftLog::reset(Index base, Term base_term) {
 Index RaftLog::copy_to(Bytes& out, Index from, std::size_t bytes_max) const {
   std::size_t next = offset_of(from);
   std::size_t copied = 0;
-  while (next < places_.size()) {
+  while (next < locations_.size()) {
     // Copies as many adjacent entries as possible at once.
-    const Place& first = places_[next];
+    const EntryLocation& first = locations_[next];
     std::size_t run = 0;
-    while (next < places_.size() && places_[next].chunk == first.chunk &&
-           (copied == 0 || copied + places_[next].bytes <= bytes_max)) {
-      run += places_[next].bytes;
-      copied += places_[next].bytes;
+    while (next < locations_.size() && locations_[next].chunk == first.chunk &&
+           (copied == 0 || copied + locations_[next].bytes <= bytes_max)) {
+      run += locations_[next].bytes;
+      copied += locations_[next].bytes;
       ++next;
     }
     if (run == 0) {
@@ -177,23 +177,25 @@ Index RaftLog::copy_to(Bytes& out, Index from, std::size_t bytes_max) const {
 }
 
 Index RaftLog::last_within(Index from, std::size_t bytes_max) const {
-  const auto first = places_.begin() + static_cast<std::ptrdiff_t>(offset_of(from));
-  const auto end = std::partition_point(first + 1, places_.end(), [&](const Place& place) {
-    return place.start + place.bytes - first->start <= bytes_max;
-  });
-  return base_ + static_cast<std::uint64_t>(end - places_.begin());
+  const auto first = locations_.begin() + static_cast<std::ptrdiff_t>(offset_of(from));
+  const auto end =
+      std::partition_point(first + 1, locations_.end(), [&](const EntryLocation& location) {
+        return location.start + location.bytes - first->start <= bytes_max;
+      });
+  return base_ + static_cast<std::uint64_t>(end - locations_.begin());
 }
 
 Index RaftLog::last_up_to(Index index, Term term) const {
   if (index <= base_) {
     return base_;
   }
-  const auto end = places_.begin() + static_cast<std::ptrdiff_t>(
-                                         std::min<std::uint64_t>(index - base_, places_.size()));
+  const auto end = locations_.begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(
+                                            index - base_, locations_.size()));
   const auto behind =  // terms never decrease in a log
-      std::upper_bound(places_.begin(), end, term,
-                       [](Term wanted, const Place& place) { return wanted < place.term; });
-  return base_ + static_cast<std::uint64_t>(behind - places_.begin());
+      std::upper_bound(
+          locations_.begin(), end, term,
+          [](Term wanted, const EntryLocation& location) { return wanted < location.term; });
+  return base_ + static_cast<std::uint64_t>(behind - locations_.begin());
 }
 
 }  // namespace kv::raft

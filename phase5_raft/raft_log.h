@@ -37,15 +37,15 @@ class RaftLog {
  public:
   Index base() const { return base_; }
   Index first() const { return base_ + 1; }
-  Index last() const { return base_ + places_.size(); }
+  Index last() const { return base_ + locations_.size(); }
   Term base_term() const { return base_term_; }
-  Term last_term() const { return places_.empty() ? base_term_ : places_.back().term; }
+  Term last_term() const { return locations_.empty() ? base_term_ : locations_.back().term; }
   /// Returns the term for an index from base() to last(), and nothing for other indexes.
   std::optional<Term> term_at(Index index) const;
   /// The log must hold the entry. The view is valid until the entry is dropped.
   EntryView at(Index index) const;
   std::size_t bytes() const { return bytes_behind(base()); }
-  std::size_t bytes_at(Index index) const { return places_[offset_of(index)].bytes; }
+  std::size_t bytes_at(Index index) const { return locations_[offset_of(index)].bytes; }
   /// Returns the size of all entries after `index`, in constant time.
   std::size_t bytes_behind(Index index) const;
 
@@ -74,7 +74,7 @@ class RaftLog {
   std::uint64_t truncations() const { return truncations_; }
 
  private:
-  struct Place {
+  struct EntryLocation {
     Term term;
     std::uint64_t start;  // bytes before it, since the log was last empty
     std::uint32_t chunk;  // number of the chunk since the beginning
@@ -85,12 +85,12 @@ class RaftLog {
   std::size_t offset_of(Index index) const;
   std::uint64_t next_start() const;
   Bytes& chunk_for(std::size_t bytes);
-  ByteView whole_at(const Place& place) const;
+  ByteView whole_at(const EntryLocation& location) const;
   void drop_unused_chunks();
 
   Index base_;
   Term base_term_;
-  std::deque<Place> places_;
+  std::deque<EntryLocation> locations_;
   std::deque<Bytes> chunks_;
   std::uint32_t first_chunk_ = 0;
   Bytes spare_;  // the last dropped chunk; the next one reuses its memory

@@ -56,7 +56,7 @@ void Raft::propose_configuration(Instant now, Membership next, Effects& out) {
   // The members that stay keep their disks and addresses.
   next.keep_facts_of(membership());
   next.drop_facts_of_former_members();
-  note_membership(view(), next, out);
+  log_membership(view(), next, out);
   const Index index = propose(now, EntryKind::membership, wire::encode(next));
   configurations_.add(index, std::move(next), log_.base());
 }

@@ -12,7 +12,7 @@ namespace kv::raft {
 
 struct RaftOptions {
   std::uint64_t seed = 1;  // different after each restart
-  Level note_level = Level::info;
+  Level log_level = Level::info;
   Duration heartbeat_every = std::chrono::milliseconds{50};
   /// A follower waits between this time and twice this time before it asks for votes. A leader
   /// steps down after this time without a majority, or without its own disk. After terms that
@@ -30,10 +30,10 @@ struct RaftOptions {
   std::size_t in_flight_max = 64;                     // messages with entries, the same way
   /// A follower keeps this many bytes of entries that arrived before their predecessors.
   std::size_t early_bytes_max = 1024 * 1024;
-  std::size_t image_pieces_in_flight_max = 4;  // of a snapshot, without acknowledgement
-  Duration image_resend_after = std::chrono::milliseconds{500};
+  std::size_t snapshot_chunks_in_flight_max = 4;  // of a snapshot, without acknowledgement
+  Duration snapshot_resend_after = std::chrono::milliseconds{500};
   /// A snapshot that is sent to a follower starts again after this time without progress.
-  Duration image_patience = std::chrono::seconds{5};
+  Duration snapshot_transfer_timeout = std::chrono::seconds{5};
 };
 
 }  // namespace kv::raft

@@ -9,7 +9,7 @@
 namespace kv::raft {
 
 /// Figure 2, leaders: if a command is received from a client, append an entry to the local log.
-/// RaftNode::request() takes the client's command, and passes it on to the leader.
+/// RaftStore::request() takes the client's command, and passes it on to the leader.
 Index Raft::propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients) {
   check(leads());
   now_ = now;
@@ -143,7 +143,7 @@ void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
 
 /// The leader's own disk has the entries, so the leader now counts towards their majority.
 void Raft::on_own_entries_stored(Instant now, Index match, Effects& out) {
-  note_match(view(), self_, as_leader_->disk().durable(), match, out);
+  log_match(view(), self_, as_leader_->disk().durable(), match, out);
   as_leader_->disk().on_durable(now, match);
   commit_by_counting(now, out);
   if (leads()) {
@@ -159,7 +159,7 @@ void Raft::on_matched(Instant now, Follower& follower, Index match, Effects& out
   }
   Progress& progress = follower.progress;
   const Index before = progress.match();
-  note_match(view(), follower.id, before, match, out);
+  log_match(view(), follower.id, before, match, out);
   const bool found_match = progress.acknowledge(match, log_.base(), as_leader_->rounds().next());
   check(progress.match() >= before);  // Figure 2: matchIndex increases monotonically.
   check(progress.next() > progress.match());

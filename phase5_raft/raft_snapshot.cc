@@ -118,7 +118,7 @@ bool Raft::store_chunk(const InstallSnapshot& install, Effects& out) {
   check(!leads() && install.last_index > commit_);
   const StateSnapshots::Taken taken = take_chunk(install);
   if (taken == StateSnapshots::Taken::damaged) {
-    note_bad_message(view(), "image_damaged", out);
+    log_bad_message(view(), "image_damaged", out);
     return false;
   }
   out.records.push_back(encode_record(install));

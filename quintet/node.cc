@@ -161,10 +161,10 @@ std::optional<std::uint32_t> Node::leader() const {
 std::vector<Member> Node::members() const {
   std::vector<Member> members;
   for (const kv::Member& member : server_->members().members) {
-    if (member.standing != kv::MemberStanding::joining) {
+    if (member.state != kv::MemberState::joining) {
       members.push_back({.number = member.node.value,
                          .address = member.address,
-                         .votes = member.standing != kv::MemberStanding::learner});
+                         .votes = member.state != kv::MemberState::learner});
     }
   }
   return members;

@@ -30,8 +30,8 @@ std::string text_of(const host::SocketAddress& address) {
 }
 
 Deadlines::Timeouts timeouts_of(const FrontDoorOptions& options) {
-  return {options.request_patience, options.progress_patience, options.idle_patience,
-          options.farewell_patience, dialect_timeout};
+  return {options.request_timeout, options.progress_timeout, options.idle_timeout,
+          options.farewell_timeout, dialect_timeout};
 }
 
 }  // namespace
@@ -303,7 +303,7 @@ void FrontDoor::open_info() {
       RedisInfo::Options{.host = options_.resp.host,
                          .port = resp_.length == 0 ? std::uint16_t{0} : resp_.port(),
                          .connections_max = options_.connections_max,
-                         .idle_timeout = options_.idle_patience,
+                         .idle_timeout = options_.idle_timeout,
                          .memory_max = options_.memory_max,
                          .has_journal = options_.has_journal,
                          .syncs_journal = options_.syncs_journal,
@@ -424,7 +424,7 @@ void FrontDoor::stop() {
   workers_.front()->context.loop->post([this] {
     listeners_.clear();
     sweeper_->stop();
-    const Duration timeout = options_.drain_patience;
+    const Duration timeout = options_.drain_timeout;
     for (const auto& worker : workers_) {
       worker->context.loop->post([&worker, timeout] { worker->drain(timeout); });
     }

@@ -53,13 +53,13 @@ struct FrontDoorOptions {
   TcpLimits tcp_limits;
   bool udp_legacy = false;
   std::size_t udp_answer_bytes_max = 0;  // 0: datagram_bytes_max on loopback, else 1400
-  /// The fields named `patience` are timeouts. common/os/net/deadlines.h describes the first four,
+  /// common/os/net/deadlines.h describes the first four of these timeouts,
   /// and stop() the last.
-  Duration request_patience = std::chrono::seconds{30};
-  Duration progress_patience = std::chrono::seconds{30};
-  Duration idle_patience{};  // zero: no limit
-  Duration farewell_patience = std::chrono::seconds{2};
-  Duration drain_patience = std::chrono::seconds{5};
+  Duration request_timeout = std::chrono::seconds{30};
+  Duration progress_timeout = std::chrono::seconds{30};
+  Duration idle_timeout{};  // zero: no limit
+  Duration farewell_timeout = std::chrono::seconds{2};
+  Duration drain_timeout = std::chrono::seconds{5};
   /// Unless this is 0, requests without an ID get a name for the logs, `op=.NUMBER`, from this
   /// number on. So logs of other nodes can refer to them. Other servers and other runs use
   /// different numbers. The names have no other effect.
@@ -153,7 +153,7 @@ class FrontDoor {
   /// Starts the threads. Throws std::system_error if the system refuses one.
   void start();
   /// Accepts no new connections, answers the complete requests that have arrived, and ends the
-  /// threads when the clients have the answers. It takes drain_patience at most. After half of that
+  /// threads when the clients have the answers. It takes drain_timeout at most. After half of that
   /// time it drops the requests that have not begun.
   void stop();
 

@@ -57,8 +57,8 @@ class Builder {
       return {.need = {Need::Kind::exactly, nothing}};
     }
     if (operation.appends) {
-      const Held piece = result_.values.piece_of(operation.value);
-      return {.need = {}, .writes = true, .leaves = piece, .appends = true};
+      const Held suffix = result_.values.suffix_of(operation.value);
+      return {.need = {}, .writes = true, .leaves = suffix, .appends = true};
     }
     switch (operation.verb) {
       case Verb::get:
@@ -141,13 +141,13 @@ Held HeldValues::of(std::string_view value) {
              : unnamed;
 }
 
-Held HeldValues::appended(Held found, Held piece) {
+Held HeldValues::appended(Held found, Held suffix) {
   if (found == unnamed) {
     return unnamed;
   }
-  const auto [known, is_new] = appended_.try_emplace(std::uint64_t{found} << 32 | piece);
+  const auto [known, is_new] = appended_.try_emplace(std::uint64_t{found} << 32 | suffix);
   if (is_new) {
-    known->second = of(std::string{values_.texts[found]}.append(pieces_.texts[piece]));
+    known->second = of(std::string{values_.texts[found]}.append(suffixes_.texts[suffix]));
   }
   return known->second;
 }

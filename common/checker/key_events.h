@@ -26,9 +26,9 @@ class HeldValues {
   void name_beginnings();
 
   Held of(std::string_view value);
-  /// The value after an append of `piece`, which is a result of piece_of().
-  Held appended(Held found, Held piece);
-  Held piece_of(std::string_view text) { return pieces_.add(text); }
+  /// The value after an append of `suffix`, which is a result of suffix_of().
+  Held appended(Held found, Held suffix);
+  Held suffix_of(std::string_view text) { return suffixes_.add(text); }
   /// All numbers so far are below it.
   Held end() const { return static_cast<Held>(values_.texts.size()); }
 
@@ -41,7 +41,7 @@ class HeldValues {
   };
 
   Numbers values_;
-  Numbers pieces_;
+  Numbers suffixes_;
   std::vector<std::string_view> sorted_;  // the named values; empty without name_beginnings()
   std::unordered_map<std::uint64_t, Held> appended_;  // by both arguments
 };
@@ -77,7 +77,7 @@ struct Step {
   Need need;
   bool writes = false;  // false: it changes nothing
   Held leaves = nothing;
-  bool appends = false;  // then `leaves` is a piece: HeldValues::piece_of()
+  bool appends = false;  // then `leaves` is a suffix: HeldValues::suffix_of()
 
   bool operator==(const Step&) const = default;
 };

@@ -15,29 +15,29 @@ namespace kv::sim {
 namespace {
 
 /// A set of pending operations, as bits.
-struct Places {
+struct SlotSet {
   std::array<std::uint64_t, pending_max / 64> words{};
 
-  bool has(std::size_t place) const { return (words[place / 64] >> (place % 64) & 1) != 0; }
-  void add(std::size_t place) { words[place / 64] |= std::uint64_t{1} << (place % 64); }
-  void drop(std::size_t place) { words[place / 64] &= ~(std::uint64_t{1} << (place % 64)); }
-  bool has_all(const Places& other) const {
+  bool has(std::size_t slot) const { return (words[slot / 64] >> (slot % 64) & 1) != 0; }
+  void add(std::size_t slot) { words[slot / 64] |= std::uint64_t{1} << (slot % 64); }
+  void drop(std::size_t slot) { words[slot / 64] &= ~(std::uint64_t{1} << (slot % 64)); }
+  bool has_all(const SlotSet& other) const {
     return std::ranges::equal(words, other.words,
                               [](auto own, auto wanted) { return (own & wanted) == wanted; });
   }
-  bool operator==(const Places&) const = default;
+  bool operator==(const SlotSet&) const = default;
 };
 
 /// How many unknown operations of each kind have taken effect.
 class Uses {
  public:
   std::uint32_t count_of(Kind kind) const {
-    const auto at = place_of(kind);
+    const auto at = position_of(kind);
     return at != uses_.end() && at->kind == kind ? at->count : 0;
   }
 
   void add(Kind kind) {
-    const auto at = uses_.begin() + (place_of(kind) - uses_.begin());
+    const auto at = uses_.begin() + (position_of(kind) - uses_.begin());
     if (at != uses_.end() && at->kind == kind) {
       ++at->count;
     } else {
@@ -71,7 +71,7 @@ class Uses {
   };
   using List = boost::container::small_vector<Use, 4>;
 
-  List::const_iterator place_of(Kind kind) const {
+  List::const_iterator position_of(Kind kind) const {
     return std::ranges::lower_bound(uses_, kind, {}, &Use::kind);
   }
 
@@ -83,14 +83,14 @@ class Uses {
 /// A possible state.
 struct Configuration {
   Held held = nothing;
-  Places done;  // the pending operations that have taken effect
-  Uses used;    // the unknown ones that have
+  SlotSet done;  // the pending operations that have taken effect
+  Uses used;     // the unknown ones that have
 };
 
 /// A configuration without the used operations.
 struct Situation {
   Held held = nothing;
-  Places done;
+  SlotSet done;
 
   bool operator==(const Situation&) const = default;
   friend std::size_t hash_value(const Situation& situation) {
@@ -157,7 +157,7 @@ class Search {
         ++finders_[step.need.held];
       }
     }
-    place_of_.resize(key_.steps.size());
+    slot_of_.resize(key_.steps.size());
     return_of_.resize(key_.steps.size());
     for (std::size_t i = 0; i < key_.events.size(); ++i) {
       if (key_.events[i].what == KeyEvent::What::returned) {
@@ -195,8 +195,8 @@ class Search {
  private:
   struct Pending {
     std::uint32_t step;
-    std::size_t place;
-    Places earlier_twins;  // they do the same, and return before it: rule 6 in key_search.h
+    std::size_t slot;
+    SlotSet earlier_twins;  // they do the same, and return before it: rule 6 in key_search.h
   };
 
   static constexpr KeyVerdict too_many_pending{
@@ -226,23 +226,23 @@ class Search {
   const Step& step(const Pending& pending) const { return key_.steps[pending.step]; }
 
   bool on_call(std::uint32_t which) {
-    Places taken;
+    SlotSet taken;
     for (const Pending& pending : pending_) {
-      taken.add(pending.place);
+      taken.add(pending.slot);
     }
-    std::size_t place = 0;
-    while (place < pending_max && taken.has(place)) {
-      ++place;
+    std::size_t slot = 0;
+    while (slot < pending_max && taken.has(slot)) {
+      ++slot;
     }
-    if (place == pending_max) {
+    if (slot == pending_max) {
       return false;
     }
-    place_of_[which] = place;
-    add_pending({.step = which, .place = place});
+    slot_of_[which] = slot;
+    add_pending({.step = which, .slot = slot});
     if (!key_.steps[which].writes) {
       for (Configuration& configuration : configurations_) {
         if (key_.steps[which].need.met_by(configuration.held)) {
-          configuration.done.add(place);
+          configuration.done.add(slot);
         }
       }
     }
@@ -255,46 +255,46 @@ class Search {
         continue;
       }
       if (return_of_[other.step] < return_of_[added.step]) {
-        added.earlier_twins.add(other.place);
+        added.earlier_twins.add(other.slot);
       } else {
-        other.earlier_twins.add(added.place);
+        other.earlier_twins.add(added.slot);
       }
     }
     pending_.push_back(added);
   }
 
   void on_return(std::uint32_t which) {
-    const std::size_t place = place_of_[which];
+    const std::size_t slot = slot_of_[which];
     if (!std::ranges::all_of(configurations_,
-                             [&](const auto& one) { return one.done.has(place); })) {
-      explain(place);
+                             [&](const auto& one) { return one.done.has(slot); })) {
+      explain(slot);
     }
     for (Configuration& configuration : configurations_) {
-      configuration.done.drop(place);
+      configuration.done.drop(slot);
     }
     std::erase_if(pending_, [&](const Pending& pending) { return pending.step == which; });
     for (Pending& pending : pending_) {
-      pending.earlier_twins.drop(place);
+      pending.earlier_twins.drop(slot);
     }
     if (key_.steps[which].need.is_one_value()) {
       --finders_[key_.steps[which].need.held];
     }
   }
 
-  /// All ways to continue until the operation at `place` takes effect.
-  void explain(std::size_t place) {
+  /// All ways to continue until the operation at `slot` takes effect.
+  void explain(std::size_t slot) {
     seen_.clear();
     std::vector<Configuration> open = std::move(configurations_);
     while (!open.empty() && !out_of_budget_) {
       const Configuration one = std::move(open.back());
       open.pop_back();
-      if (one.done.has(place)) {
+      if (one.done.has(slot)) {
         reached_.add(one);
         continue;
       }
       for (const Pending& pending : pending_) {
-        if (!one.done.has(pending.place) && one.done.has_all(pending.earlier_twins)) {
-          go_on(one, pending, open);
+        if (!one.done.has(pending.slot) && one.done.has_all(pending.earlier_twins)) {
+          explore_from(one, pending, open);
         }
       }
       if (key_.has_appends) {
@@ -306,7 +306,8 @@ class Search {
     configurations_ = reached_.take();
   }
 
-  void go_on(const Configuration& from, const Pending& pending, std::vector<Configuration>& open) {
+  void explore_from(const Configuration& from, const Pending& pending,
+                    std::vector<Configuration>& open) {
     const Step& next = step(pending);
     std::vector<Configuration> ready;
     if (next.need.met_by(from.held)) {
@@ -315,7 +316,7 @@ class Search {
       enable(from, next.need, ready);
     }
     for (Configuration& one : ready) {
-      one.done.add(pending.place);
+      one.done.add(pending.slot);
       if (pay() && leave(one, key_.after(next, one.held))) {
         keep(std::move(one), open);
       }
@@ -359,7 +360,7 @@ class Search {
     std::size_t left = finders_[before];
     for (const Pending& pending : pending_) {
       const Need need = step(pending).need;
-      const bool found = need == Need{Need::Kind::exactly, before} && one.done.has(pending.place);
+      const bool found = need == Need{Need::Kind::exactly, before} && one.done.has(pending.slot);
       left -= found ? 1 : 0;
     }
     return left == 0;
@@ -369,7 +370,7 @@ class Search {
   void settle(Configuration& one) const {
     for (const Pending& pending : pending_) {
       if (!step(pending).writes && step(pending).need.met_by(one.held)) {
-        one.done.add(pending.place);
+        one.done.add(pending.slot);
       }
     }
   }
@@ -434,7 +435,7 @@ class Search {
   SearchBudget& budget_;
   std::vector<Configuration> configurations_;
   std::vector<Pending> pending_;
-  std::vector<std::size_t> place_of_;   // for each step
+  std::vector<std::size_t> slot_of_;    // for each step
   std::vector<std::size_t> return_of_;  // for each step: the index of that event
   std::vector<std::size_t> called_;     // for each kind: how many may have happened by now
   std::vector<std::size_t>

@@ -24,10 +24,10 @@ void forget_outcome(Operation& operation) {
   operation.returned = never_returned;
 }
 
-/// What the operations of a piece may show about unknown ones.
+/// What the operations of a counterexample may show about unknown ones.
 struct Noticed {
-  explicit Noticed(const std::vector<Operation>& piece) {
-    for (const Operation& operation : piece) {
+  explicit Noticed(const std::vector<Operation>& counterexample) {
+    for (const Operation& operation : counterexample) {
       const bool compares = operation.verb == Verb::compare_and_set;
       if (compares && operation.result != Status::not_found) {
         values.push_back(operation.expected);
@@ -63,38 +63,38 @@ struct Noticed {
   bool presence = false;
 };
 
-void leave_out_unnoticed(std::vector<Operation>& piece) {
+void leave_out_unnoticed(std::vector<Operation>& counterexample) {
   std::size_t before = 0;
   do {
-    before = piece.size();
+    before = counterexample.size();
     std::vector<bool> noticed;
-    const Noticed who{piece};
-    noticed.reserve(piece.size());
-    for (const Operation& operation : piece) {
+    const Noticed who{counterexample};
+    noticed.reserve(counterexample.size());
+    for (const Operation& operation : counterexample) {
       noticed.push_back(!is_unknown(operation) ||
                         (operation.verb != Verb::get && who.can_have_noticed(operation)));
     }
     std::size_t at = 0;
-    std::erase_if(piece, [&](const Operation&) { return !noticed[at++]; });
-  } while (piece.size() < before);
+    std::erase_if(counterexample, [&](const Operation&) { return !noticed[at++]; });
+  } while (counterexample.size() < before);
 }
 
 /// What was known up to the return at `at`, which can't be explained. Operations that were running
 /// then may have happened; later ones don't matter.
 std::vector<Operation> up_to(const std::vector<Operation>& operations, HistoryTime at) {
-  std::vector<Operation> piece;
+  std::vector<Operation> counterexample;
   for (const Operation& operation : operations) {
     const bool returned = !is_unknown(operation) && operation.returned <= at;
     if (operation.call <= at && (returned || !changes_nothing(operation))) {
-      piece.push_back(operation);
+      counterexample.push_back(operation);
       if (!returned) {
-        forget_outcome(piece.back());
+        forget_outcome(counterexample.back());
       }
     }
   }
-  std::ranges::stable_sort(piece, {}, &Operation::call);
-  leave_out_unnoticed(piece);
-  return piece;
+  std::ranges::stable_sort(counterexample, {}, &Operation::call);
+  leave_out_unnoticed(counterexample);
+  return counterexample;
 }
 
 enum class Ease : std::uint8_t { reads, conditional_writes, puts };
@@ -106,17 +106,17 @@ bool can_be_eased(const Operation& operation, Ease what) {
   return what == (operation.verb == Verb::put ? Ease::puts : Ease::conditional_writes);
 }
 
-/// The piece without operations [begin, end), as far as this can only make it easier to explain:
-/// operations that change nothing are removed, and writes become unknown.
-std::vector<Operation> eased(const std::vector<Operation>& piece, std::size_t begin,
+/// The counterexample without operations [begin, end), as far as this can only make it easier to
+/// explain: operations that change nothing are removed, and writes become unknown.
+std::vector<Operation> eased(const std::vector<Operation>& counterexample, std::size_t begin,
                              std::size_t end, Ease what) {
   std::vector<Operation> easier;
-  for (std::size_t at = 0; at < piece.size(); ++at) {
-    const bool ease = at >= begin && at < end && can_be_eased(piece[at], what);
-    if (ease && changes_nothing(piece[at])) {
+  for (std::size_t at = 0; at < counterexample.size(); ++at) {
+    const bool ease = at >= begin && at < end && can_be_eased(counterexample[at], what);
+    if (ease && changes_nothing(counterexample[at])) {
       continue;
     }
-    easier.push_back(piece[at]);
+    easier.push_back(counterexample[at]);
     if (ease) {
       forget_outcome(easier.back());
     }
@@ -128,7 +128,7 @@ std::vector<Operation> eased(const std::vector<Operation>& piece, std::size_t be
 /// For each value that `rest` shows and does not write, the last put of it that ended before
 /// `time`. It shows the reader where the value came from.
 std::vector<Operation> sources_of(const std::vector<Operation>& rest,
-                                  const std::vector<Operation>& piece, HistoryTime time) {
+                                  const std::vector<Operation>& counterexample, HistoryTime time) {
   std::map<std::string_view, const Operation*> last;
   for (const std::string_view value : Noticed{rest}.values) {
     last.emplace(value, nullptr);
@@ -138,7 +138,7 @@ std::vector<Operation> sources_of(const std::vector<Operation>& rest,
       last.erase(operation.value);
     }
   }
-  for (const Operation& operation : piece) {
+  for (const Operation& operation : counterexample) {
     const auto found = last.find(operation.value);
     if (overwrites(operation) && operation.returned < time && found != last.end() &&
         (found->second == nullptr || found->second->returned < operation.returned)) {
@@ -154,13 +154,14 @@ std::vector<Operation> sources_of(const std::vector<Operation>& rest,
   return sources;
 }
 
-/// The piece from `put` on, whose result is known. This can only make it easier to explain.
-/// Operations that may have found something older, and are not certainly after `put`, are removed
-/// or become unknown. Then no explanation depends on anything before `put`, so operations that had
-/// returned by then can be removed. Unknown operations stay, because they may happen later.
-std::vector<Operation> since(const std::vector<Operation>& piece, const Operation& put) {
+/// The counterexample from `put` on, whose result is known. This can only make it easier to
+/// explain. Operations that may have found something older, and are not certainly after `put`, are
+/// removed or become unknown. Then no explanation depends on anything before `put`, so operations
+/// that had returned by then can be removed. Unknown operations stay, because they may happen
+/// later.
+std::vector<Operation> since(const std::vector<Operation>& counterexample, const Operation& put) {
   std::vector<Operation> rest;
-  for (const Operation& operation : piece) {
+  for (const Operation& operation : counterexample) {
     const bool known = !is_unknown(operation);
     const bool over = known && operation.returned < put.call;
     const bool surely_after = operation.call > put.returned;
@@ -172,25 +173,25 @@ std::vector<Operation> since(const std::vector<Operation>& piece, const Operatio
       forget_outcome(rest.back());
     }
   }
-  std::ranges::move(sources_of(rest, piece, put.call), std::back_inserter(rest));
+  std::ranges::move(sources_of(rest, counterexample, put.call), std::back_inserter(rest));
   std::ranges::stable_sort(rest, {}, &Operation::call);
   leave_out_unnoticed(rest);
   return rest;
 }
 
-/// Reduces a piece until its budget is used up.
+/// Reduces a counterexample until its budget is used up.
 class Cutter {
  public:
-  Cutter(std::vector<Operation> piece, const CheckLimits& limits)
-      : piece_(std::move(piece)),
+  Cutter(std::vector<Operation> counterexample, const CheckLimits& limits)
+      : counterexample_(std::move(counterexample)),
         left_{limits.steps_max / 10, limits.configurations_max},
         trial_steps_max_(left_.steps) {
     const std::uint64_t before = left_.steps;
-    offends_ = still_offends(piece_);
+    offends_ = still_offends(counterexample_);
     trial_steps_max_ = 4 * (before - left_.steps) + 10'000;
   }
 
-  /// Whether the piece proves a failure. Otherwise there is nothing to reduce.
+  /// Whether the counterexample proves a failure. Otherwise there is nothing to reduce.
   bool offends() const { return offends_; }
 
   std::vector<Operation> cut_down() {
@@ -199,19 +200,19 @@ class Cutter {
     // first.
     constexpr Ease order[] = {Ease::reads, Ease::conditional_writes, Ease::puts};
     for (const Ease what : order) {
-      for (std::size_t size = piece_.size(); size > 1; size /= 2) {
+      for (std::size_t size = counterexample_.size(); size > 1; size /= 2) {
         cut_runs(size, what);
       }
     }
     while (cut_runs(1, Ease::reads) || cut_runs(1, Ease::conditional_writes) ||
            cut_runs(1, Ease::puts)) {
     }
-    return std::move(piece_);
+    return std::move(counterexample_);
   }
 
  private:
-  /// One attempt may take a few times as long as the first check of the piece. Many unknown writes
-  /// have too many explanations.
+  /// One attempt may take a few times as long as the first check of the counterexample. Many
+  /// unknown writes have too many explanations.
   bool still_offends(const std::vector<Operation>& trial) {
     const std::uint64_t granted = std::min(left_.steps, trial_steps_max_);
     SearchBudget budget{granted, left_.configurations_max};
@@ -223,14 +224,14 @@ class Cutter {
   /// The failure is usually near the end, so try longer and longer endings.
   void cut_beginning() {
     std::vector<Operation> puts;
-    std::ranges::copy_if(piece_, std::back_inserter(puts), [](const Operation& operation) {
+    std::ranges::copy_if(counterexample_, std::back_inserter(puts), [](const Operation& operation) {
       return overwrites(operation) && !is_unknown(operation);
     });
     std::ranges::sort(puts, std::ranges::greater{}, &Operation::returned);
     for (std::size_t back = 1; back <= puts.size(); back *= 2) {
-      std::vector<Operation> trial = since(piece_, puts[back - 1]);
+      std::vector<Operation> trial = since(counterexample_, puts[back - 1]);
       if (still_offends(trial)) {
-        piece_ = std::move(trial);
+        counterexample_ = std::move(trial);
         return;
       }
     }
@@ -239,13 +240,13 @@ class Cutter {
   /// Removes sequences of `size` operations wherever the rest still fails. True if it removed any.
   bool cut_runs(std::size_t size, Ease what) {
     bool any = false;
-    for (std::size_t begin = 0; begin < piece_.size() && left_.steps > 0;) {
-      const std::size_t end = std::min(begin + size, piece_.size());
-      const auto run = std::span{piece_}.subspan(begin, end - begin);
+    for (std::size_t begin = 0; begin < counterexample_.size() && left_.steps > 0;) {
+      const std::size_t end = std::min(begin + size, counterexample_.size());
+      const auto run = std::span{counterexample_}.subspan(begin, end - begin);
       if (std::ranges::any_of(run, [what](const auto& one) { return can_be_eased(one, what); })) {
-        std::vector<Operation> trial = eased(piece_, begin, end, what);
+        std::vector<Operation> trial = eased(counterexample_, begin, end, what);
         if (still_offends(trial)) {
-          piece_ = std::move(trial);
+          counterexample_ = std::move(trial);
           any = true;
           continue;  // the next ones have moved up, or can't be removed again
         }
@@ -255,7 +256,7 @@ class Cutter {
     return any;
   }
 
-  std::vector<Operation> piece_;
+  std::vector<Operation> counterexample_;
   SearchBudget left_;
   std::uint64_t trial_steps_max_;
   bool offends_ = false;
@@ -285,8 +286,8 @@ HistoryTime first_failure_after(const std::vector<Operation>& operations, Histor
                                         open.begin())];
 }
 
-std::vector<Operation> least_of(const std::vector<Operation>& operations, HistoryTime at,
-                                const CheckLimits& limits) {
+std::vector<Operation> smallest_counterexample(const std::vector<Operation>& operations,
+                                               HistoryTime at, const CheckLimits& limits) {
   Cutter early{up_to(operations, at), limits};
   if (early.offends()) {
     return early.cut_down();
@@ -313,7 +314,7 @@ CheckResult check_history(const std::vector<Operation>& history, const CheckLimi
     if (found.verdict == Verdict::not_linearizable) {
       result.verdict = found.verdict;
       result.why.clear();
-      result.piece = least_of(operations, found.at, limits);
+      result.counterexample = smallest_counterexample(operations, found.at, limits);
       return result;
     }
     // Report the first key, unless a later one has met a limit that more steps don't remove.

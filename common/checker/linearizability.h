@@ -2,8 +2,8 @@
 // time, each at some moment between its call and its return.
 //
 // A history is linearizable if and only if each key's history is (Herlihy and Wing 1990, theorem
-// 1). So each key is searched separately: see key_search.h. A failure is reduced to a small piece
-// that still proves it.
+// 1). So each key is searched separately: see key_search.h. A failure is reduced to a small
+// counterexample that still proves it.
 #pragma once
 
 #include <cstddef>
@@ -27,18 +27,18 @@ struct CheckResult {
   Verdict verdict = Verdict::linearizable;
   std::size_t operations = 0;  // with a result that tells something
   std::size_t keys = 0;
-  std::string why;               // cannot_tell: the key and the limit
-  std::vector<Operation> piece;  // not_linearizable: operations on one key, by their calls
-  bool lacks_steps = false;      // cannot_tell: no other limit than `steps_max` was reached
+  std::string why;                        // cannot_tell: the key and the limit
+  std::vector<Operation> counterexample;  // not_linearizable: operations on one key, by their calls
+  bool lacks_steps = false;  // cannot_tell: no other limit than `steps_max` was reached
 };
 
 /// Checks all keys. If one key is not linearizable, that is the result, even if others can't be
 /// decided.
 ///
-/// `piece` can't be explained, whatever else the history has. It is the history without operations
-/// that can't have caused the failure (reads, refusals, unknown operations that no other operation
-/// noticed), and with some writes counted as unknown. No further operation can be left out or
-/// counted as unknown, unless the search for that reached its limits.
+/// `counterexample` can't be explained, whatever else the history has. It is the history without
+/// operations that can't have caused the failure (reads, refusals, unknown operations that no other
+/// operation noticed), and with some writes counted as unknown. No further operation can be left
+/// out or counted as unknown, unless the search for that reached its limits.
 CheckResult check_history(const std::vector<Operation>& history, const CheckLimits& limits = {});
 
 }  // namespace kv::sim

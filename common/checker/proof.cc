@@ -17,7 +17,7 @@ namespace {
 
 using Shown = std::vector<const Operation*>;
 
-/// For each trial in the search for the wrong answer. A reduced piece needs far less.
+/// For each trial in the search for the wrong answer. A reduced counterexample needs far less.
 constexpr SearchBudget trial_budget{.steps = 100'000'000, .configurations_max = 1'000'000};
 
 /// A longer row does not widen the others.
@@ -27,20 +27,21 @@ std::string quoted_text(std::string_view value) {
   return '"' + escaped(value) + '"';
 }
 
-/// The operations from which the piece was made. The piece counts some of them as unknown.
-Shown originals_of(const std::vector<Operation>& piece, const Shown& on_key) {
+/// The operations from which the counterexample was made. The counterexample counts some of them as
+/// unknown.
+Shown originals_of(const std::vector<Operation>& counterexample, const Shown& on_key) {
   std::multimap<HistoryTime, const Operation*> unused;
   for (const Operation* const each : on_key) {
     if (says_something(*each)) {
       unused.emplace(each->call, each);
     }
   }
-  Shown originals(piece.size());
+  Shown originals(counterexample.size());
   for (const bool exactly : {true, false}) {
-    for (std::size_t i = 0; i < piece.size(); ++i) {
-      const auto [begin, end] = unused.equal_range(piece[i].call);
+    for (std::size_t i = 0; i < counterexample.size(); ++i) {
+      const auto [begin, end] = unused.equal_range(counterexample[i].call);
       const auto found = std::find_if(begin, end, [&](const auto& candidate) {
-        Operation same = piece[i];
+        Operation same = counterexample[i];
         same.result = exactly ? same.result : candidate.second->result;
         same.returned = exactly ? same.returned : candidate.second->returned;
         return same == *candidate.second;
@@ -54,17 +55,19 @@ Shown originals_of(const std::vector<Operation>& piece, const Shown& on_key) {
   return originals;
 }
 
-/// The index of the first answer that makes the piece impossible.
-std::size_t first_wrong_in(const std::vector<Operation>& piece) {
+/// The index of the first answer that makes the counterexample impossible.
+std::size_t first_wrong_in(const std::vector<Operation>& counterexample) {
   std::vector<std::size_t> answers;
-  for (std::size_t i = 0; i < piece.size(); ++i) {
-    if (!is_unknown(piece[i]) && piece[i].verb != Verb::put) {  // a put fits any state
+  for (std::size_t i = 0; i < counterexample.size(); ++i) {
+    if (!is_unknown(counterexample[i]) &&
+        counterexample[i].verb != Verb::put) {  // a put fits any state
       answers.push_back(i);
     }
   }
-  std::ranges::stable_sort(answers, {}, [&piece](std::size_t i) { return piece[i].returned; });
+  std::ranges::stable_sort(answers, {},
+                           [&counterexample](std::size_t i) { return counterexample[i].returned; });
   const auto is_explained = [&](std::size_t last) {
-    std::vector<Operation> so_far = piece;
+    std::vector<Operation> so_far = counterexample;
     for (std::size_t later = last + 1; later < answers.size(); ++later) {
       Status& result = so_far[answers[later]].result;
       result = result == Status::ok ? Status::unknown : Status::aborted;
@@ -85,7 +88,7 @@ std::size_t first_wrong_in(const std::vector<Operation>& piece) {
   return answers[low];
 }
 
-std::string place_text(const Citation& citation) {
+std::string location_text(const Citation& citation) {
   return citation.file.empty() ? "assumed from before these files"
                                : fmt::format("{}:{}", citation.file, citation.line);
 }
@@ -93,10 +96,10 @@ std::string place_text(const Citation& citation) {
 /// Says a reason in one sentence.
 class Sentence {
  public:
-  using Place = std::function<std::string(const Operation&)>;
+  using Locate = std::function<std::string(const Operation&)>;
 
-  Sentence(const Operation& wrong, WrongAnswer why, Place place)
-      : wrong_(wrong), why_(std::move(why)), place_(std::move(place)) {}
+  Sentence(const Operation& wrong, WrongAnswer why, Locate locate)
+      : wrong_(wrong), why_(std::move(why)), locate_(std::move(locate)) {}
 
   std::string text() const {
     return fmt::format("{}: the {} {}, but {}.", kind(), name_of(wrong_.verb), found(), because());
@@ -162,7 +165,7 @@ class Sentence {
   }
 
   std::string name(const Operation& operation) const {
-    return fmt::format("{} ({})", question_text(operation), place_(operation));
+    return fmt::format("{} ({})", question_text(operation), locate_(operation));
   }
 
   std::string because() const {
@@ -209,7 +212,7 @@ class Sentence {
 
   const Operation& wrong_;
   const WrongAnswer why_;
-  const Place place_;
+  const Locate locate_;
 };
 
 /// Adds the operations that the reason names, and sorts all by their calls.
@@ -277,7 +280,7 @@ std::vector<std::string> rows_of(const std::vector<Operation>& operations,
   return rows;
 }
 
-Proof prove(const std::vector<Operation>& history, const std::vector<Operation>& piece,
+Proof prove(const std::vector<Operation>& history, const std::vector<Operation>& counterexample,
             const Cite& cite, ProofTimes times) {
   const auto citation_of = [&](const Operation& each) {
     const auto index = static_cast<std::size_t>(&each - history.data());
@@ -287,12 +290,12 @@ Proof prove(const std::vector<Operation>& history, const std::vector<Operation>&
   };
   Shown on_key;
   for (const Operation& each : history) {
-    if (each.key == piece.front().key) {
+    if (each.key == counterexample.front().key) {
       on_key.push_back(&each);
     }
   }
-  Shown shown = originals_of(piece, on_key);
-  const Operation& wrong = *shown[first_wrong_in(piece)];
+  Shown shown = originals_of(counterexample, on_key);
+  const Operation& wrong = *shown[first_wrong_in(counterexample)];
   const WrongAnswer why = why_wrong(wrong, on_key, shown);
   add_named(why, shown);
 
@@ -309,14 +312,14 @@ Proof prove(const std::vector<Operation>& history, const std::vector<Operation>&
     width = row.size() <= aligned_row_bytes_max ? std::max(width, row.size()) : width;
   }
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    proof.text += fmt::format("{:<{}}  {}{}\n", rows[i], width, place_text(citations[i]),
+    proof.text += fmt::format("{:<{}}  {}{}\n", rows[i], width, location_text(citations[i]),
                               i == proof.wrong ? "  <- wrong" : "");
   }
-  const auto place = [&](const Operation& each) { return place_text(citation_of(each)); };
+  const auto locate = [&](const Operation& each) { return location_text(citation_of(each)); };
   proof.text +=
       fmt::format("The wrong answer is in line {} of {}: {} -> {}\n{}\n",
                   citations[proof.wrong].line, citations[proof.wrong].file, question_text(wrong),
-                  outcome_text(wrong), Sentence{wrong, why, place}.text());
+                  outcome_text(wrong), Sentence{wrong, why, locate}.text());
   return proof;
 }
 

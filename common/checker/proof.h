@@ -31,10 +31,10 @@ struct Proof {
   std::string text;                   // a line for each, the wrong answer, and the reason
 };
 
-/// `piece` is what check_history() found in `history`. The wrong answer is the first that no order
-/// explains together with the earlier answers. The reason is checked against all operations on the
-/// key. Without `cite`, the history counts as a file history.jsonl.
-Proof prove(const std::vector<Operation>& history, const std::vector<Operation>& piece,
+/// `counterexample` is what check_history() found in `history`. The wrong answer is the first that
+/// no order explains together with the earlier answers. The reason is checked against all
+/// operations on the key. Without `cite`, the history counts as a file history.jsonl.
+Proof prove(const std::vector<Operation>& history, const std::vector<Operation>& counterexample,
             const Cite& cite = {}, ProofTimes times = ProofTimes::from_first_call);
 
 /// An operation's request and its outcome as a proof words them: "cas k a b", and "conflict".

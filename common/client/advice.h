@@ -40,11 +40,11 @@ class WaitNotice {
   WaitNotice(Instant begin, Instant deadline)
       : due_(begin + delay < deadline ? begin + delay : never) {}
 
-  /// `never` after tell().
+  /// `never` after report().
   Instant due() const { return due_; }
-  void tell(EventSink& events, const std::string& advice) {
+  void report(EventSink& events, const std::string& advice) {
     due_ = never;
-    events.tell("still waiting. " + advice);
+    events.report("still waiting. " + advice);
   }
 
  private:

@@ -51,7 +51,7 @@ struct Failover::Round {
   std::optional<CallResult> doubt = {};    // the first attempt that may have executed the write
   std::string memory = {};                 // of the server that got the write; empty: unknown
 
-  void note(CallResult result, bool is_write) {
+  void record(CallResult result, bool is_write) {
     if (is_write && !doubt && certainty_of(result) == Certainty::unknown) {
       doubt = std::move(result);
     } else if (!failure || weight_of(result) > weight_of(*failure)) {
@@ -108,7 +108,7 @@ CallResult Failover::go_round(const Command& command, Instant deadline, Duration
     // The next server would be as slow to refuse, and a certain answer would become unknown.
     const bool refused_slowly =
         is_write && result.outcome == Outcome::answered && end - begin > deadline - end;
-    round.note(std::move(result), is_write);
+    round.record(std::move(result), is_write);
     if (may_be_repeated || refused_slowly || (round.doubt && round.memory.empty()) ||
         deadline - end < timeout / timeout_parts || should_end()) {
       break;
@@ -194,7 +194,7 @@ void Failover::announce_move() {
                                  .add("to", to)
                                  .add("why", why_left_)
                                  .text());
-  events_.tell("moved from " + from + " to " + to + ": " + why_left_);
+  events_.report("moved from " + from + " to " + to + ": " + why_left_);
 }
 
 }  // namespace kv::client

@@ -22,20 +22,20 @@ struct Signalled {
 };
 Signalled signalled;
 
-void note_change() {
+void on_change() {
   const int error = errno;
   eventfd_write(signalled.changes, 1);
   errno = error;
 }
 
 void on_resize(int) {
-  note_change();
+  on_change();
 }
 
 void on_continue(int) {
   signalled.continued = true;
   signalled.was_stopped = true;
-  note_change();
+  on_change();
 }
 
 void handle(int signal, void (*handler)(int), int flags, struct sigaction* before) {

@@ -291,8 +291,8 @@ std::optional<std::string> StandardTerminal::read_plain_line() {
     }
     any = true;
     const std::size_t length = std::min(buffer_.find(line_end_), buffer_.size());
-    const std::size_t room = input_line_bytes_max + 1 - line.size();
-    line.append(buffer_, 0, std::min(length, room));
+    const std::size_t bytes_left = input_line_bytes_max + 1 - line.size();
+    line.append(buffer_, 0, std::min(length, bytes_left));
     const bool whole = length < buffer_.size();
     buffer_.erase(0, whole ? length + 1 : length);
     if (whole) {

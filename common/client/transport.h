@@ -61,7 +61,7 @@ inline Certainty certainty_of(const CallResult& result) {
 }
 
 /// For the answer to an operation that was sent more than once: a refused write becomes unknown.
-inline void note_sent_twice(Verb verb, CallResult& result) {
+inline void mark_sent_twice(Verb verb, CallResult& result) {
   result.sent_twice = true;
   if (changes_something(verb) && !holds_for_operation(certainty_of(result), /*in_doubt=*/true)) {
     result.reply.status = Status::unknown;
@@ -85,7 +85,7 @@ class EventSink {
   virtual void event(Level level, std::string_view fields) = 0;
 
   /// One line for people, without its line end, while an operation runs.
-  virtual void tell(std::string_view /*text*/) {}
+  virtual void report(std::string_view /*text*/) {}
 };
 
 class Transport {

@@ -20,11 +20,11 @@ class BufferedAppend {
   BufferedAppend& operator=(const BufferedAppend&) = delete;
 
   [[gnu::always_inline]] void byte(char value) {
-    make_room(1);
+    ensure_space(1);
     buffer_[used_++] = value;
   }
   [[gnu::always_inline]] void varint(std::uint64_t value) {
-    make_room(varint_bytes_max);
+    ensure_space(varint_bytes_max);
     std::size_t used = used_;
     for (; value >= 0x80; value >>= 7) {
       buffer_[used++] = static_cast<char>(value | 0x80);
@@ -52,7 +52,7 @@ class BufferedAppend {
   }
 
  private:
-  [[gnu::always_inline]] void make_room(std::size_t count) {
+  [[gnu::always_inline]] void ensure_space(std::size_t count) {
     if (used_ > buffer_.size() - count) [[unlikely]] {
       finish();
     }

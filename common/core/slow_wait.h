@@ -9,10 +9,10 @@
 
 namespace kv {
 
-inline constexpr Duration slow_wait_least = std::chrono::milliseconds{5};
+inline constexpr Duration slow_wait_min = std::chrono::milliseconds{5};
 
 constexpr Level level_of_wait(Duration took) {
-  return took >= slow_wait_least ? Level::info : Level::debug;
+  return took >= slow_wait_min ? Level::info : Level::debug;
 }
 
 }  // namespace kv

@@ -94,9 +94,9 @@ void Conversation::keep_rest() {
     free_bytes(held_);
   } else if (held_.empty() || unread_.size() < held_.size()) {
     // A long rest is mostly the beginning of a long request. The next append would move it.
-    constexpr std::size_t long_bytes_least = 16 * 1024;
+    constexpr std::size_t long_bytes_min = 16 * 1024;
     Bytes rest;
-    rest.reserve(unread_.size() < long_bytes_least ? unread_.size() : 2 * unread_.size());
+    rest.reserve(unread_.size() < long_bytes_min ? unread_.size() : 2 * unread_.size());
     rest.append(unread_).swap(held_);
   }
   unread_ = held_;
@@ -109,7 +109,7 @@ Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
       return *state;
     }
     if (!queued_.empty()) {
-      if (!owner.has_room()) {
+      if (!owner.has_output_space()) {
         return State::paused;
       }
       queued_.front().is_job ? begin_queued_jobs(out, owner) : send(out, owner);
@@ -135,7 +135,7 @@ std::optional<Conversation::State> Conversation::serve_listener(Bytes& out, Owne
   if (!ending_.empty()) {
     return std::nullopt;
   }
-  if (!owner.has_room()) {
+  if (!owner.has_output_space()) {
     return State::paused;
   }
   const bool has_much_input = unread_.size() > blocked_bytes_max;
@@ -184,7 +184,7 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
       unread_ = {};
       return State::finished;
     }
-    if (!owner.may_go_on()) {
+    if (!owner.may_continue()) {
       return State::paused;
     }
     announce_writes(unread_, owner);
@@ -241,10 +241,10 @@ void Conversation::consume() {
 /// time again.
 template <typename StoreOrShards>
 void Conversation::serve_near(StoreOrShards& store, Bytes& out, Owner& owner) {
-  static_assert(short_most <= Shards::at_once_max);
+  static_assert(short_max <= Shards::at_once_max);
   // Static, because initializing them for each call would take longer than a request.
-  static thread_local std::array<wire::ShortRequest, short_most> requests;
-  static thread_local std::array<HashedKey, short_most> keys;
+  static thread_local std::array<wire::ShortRequest, short_max> requests;
+  static thread_local std::array<HashedKey, short_max> keys;
   for (;;) {
     std::size_t count = 0;
     for (ByteView ahead = unread_; count < look_ahead_ && read_short(ahead, requests[count]);) {
@@ -262,7 +262,7 @@ void Conversation::serve_near(StoreOrShards& store, Bytes& out, Owner& owner) {
     if (count < look_ahead_) {
       return;
     }
-    look_ahead_ = std::min(2 * look_ahead_, short_most);
+    look_ahead_ = std::min(2 * look_ahead_, short_max);
   }
 }
 
@@ -273,7 +273,7 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
     return false;
   }
   const std::optional<ByteView> found = request.gets ? store.get(key) : std::nullopt;
-  if ((request.gets ? found && has_head(*found) : store.is_full()) || !owner.may_go_on()) {
+  if ((request.gets ? found && has_head(*found) : store.is_full()) || !owner.may_continue()) {
     return false;
   }
   if (!request.gets) {
@@ -299,7 +299,7 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
 void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
   static thread_local Command command;
   for (wire::ShortRequest request;
-       read_short(unread_, request) && !(request.gets && shows_flags()) && owner.may_go_on();) {
+       read_short(unread_, request) && !(request.gets && shows_flags()) && owner.may_continue();) {
     command.verb = request.gets ? Verb::get : Verb::put;
     command.key = request.key;
     command.value = request.value;

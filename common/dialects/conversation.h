@@ -35,9 +35,9 @@ class Owner {
   /// never while feed() or answer() runs.
   virtual Service::Done later() = 0;
   /// Called before each request. False: no more requests for now.
-  virtual bool may_go_on() = 0;
+  virtual bool may_continue() = 0;
   /// False: too many answers wait for the client.
-  virtual bool has_room() = 0;
+  virtual bool has_output_space() = 0;
   /// The input was no valid request.
   virtual void malformed(std::size_t bytes) = 0;
 
@@ -68,7 +68,7 @@ class Conversation {
   static constexpr std::size_t requests_together_max = 1024;
   static constexpr std::size_t program_bytes_enough = 256 * 1024;
   /// Short requests whose entries are fetched into the CPU's caches at once.
-  static constexpr std::size_t short_most = 16;
+  static constexpr std::size_t short_max = 16;
 
   enum class State : std::uint8_t {
     need_input,  // all complete requests have begun; ready for more bytes
@@ -79,7 +79,7 @@ class Conversation {
 
   /// What a client's wait for changes means for its next request.
   enum class Listening : std::uint8_t {
-    lets_go_on,
+    lets_continue,
     blocks,
     is_lost,  // it has missed messages, and only a closed connection can tell it so
   };
@@ -160,7 +160,7 @@ class Conversation {
 
   /// While is_listening(): writes what has come.
   virtual Listening listen(Bytes& /*out*/, Owner& /*owner*/, Urgency /*urgency*/) {
-    return Listening::lets_go_on;
+    return Listening::lets_continue;
   }
 
   /// Ends the conversation when all requests are answered.

@@ -21,13 +21,13 @@ bool needs_guard(ByteView text, Question::Kind kind) {
 /// Empty if it is not known.
 ByteView FetchedItems::answer_to(Question::Kind kind, ByteView text) {
   Table& table = table_of(kind);
-  auto place = table.find(text);
-  place = place != table.end() ? place : table.emplace(text, Known{}).first;
-  Known& known = place->second;
+  auto entry = table.find(text);
+  entry = entry != table.end() ? entry : table.emplace(text, Known{}).first;
+  Known& known = entry->second;
   known.kind = kind;
   known.is_used = true;
   if (known.answer.empty() && !misses_ && moment_ > 0 && service_.is_local()) {
-    const Program program{.is_guarded = true, .questions = {{kind, place->first}}};
+    const Program program{.is_guarded = true, .questions = {{kind, entry->first}}};
     Command command{.verb = Verb::view};
     append_program(command.value, program);
     ReplyView reply;

@@ -89,7 +89,7 @@ void list_keys(MemcacheCall& call) {
   }
   std::vector<ByteView> keys;
   if (call[2] == "1") {
-    keys = call.items.list({.keys_most = Scan::every_key}).keys;
+    keys = call.items.list({.keys_max = Scan::every_key}).keys;
   }
   std::erase_if(keys, std::not_fn(is_memcache_key));
   keys.resize(*limit == 0 ? keys.size() : std::min(*limit, keys.size()));

@@ -39,7 +39,7 @@ void announce_command(const std::vector<ByteView>& words, bool is_in_database_0,
   }
   const bool only_stores = command->name == "mset" || (command->name == "set" && words.size() == 3);
   const Verb verb = only_stores ? Verb::put : command->name == "del" ? Verb::erase : Verb::update;
-  const auto [first, last, step] = key_places(command->keys);
+  const auto [first, last, step] = key_positions(command->keys);
   for (int i = first; i < std::ssize(words) && (last < 0 || i <= last); i += step) {
     owner.write_begins(verb, words[static_cast<std::size_t>(i)]);
   }

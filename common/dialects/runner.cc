@@ -127,7 +127,7 @@ bool Runner::run(Job& job) {
   const auto group = groups_.insert(groups_.end(), {.jobs = {&job}});
   start_anew(*group);
   const bool will_write = collect_keys(job);
-  if ((!will_write || hold_keys(*group, job.keys)) && !go_on(group)) {
+  if ((!will_write || hold_keys(*group, job.keys)) && !advance(group)) {
     return false;
   }
   const bool has_ended = !group->jobs.empty();
@@ -158,7 +158,7 @@ Service::Work Runner::work_of(Job& job) {
     if (basis.script_bytes_max == 0) {  // a cache has set it already
       basis.script_bytes_max = script_bytes_max_for(basis.memory_max);
     }
-    Workspace items{store, basis, Workspace::Place::door};
+    Workspace items{store, basis, Workspace::Location::door};
     run_once(job, items, clock_.reserve(1, loop_.utc(), basis.time().utc_ms(), {}));
     changes = items.take_changes();
     if (job.failure && job.failure->reason == FailureReason::store_is_full) {
@@ -230,7 +230,7 @@ bool Runner::hold_keys(Group& group, std::span<const Bytes> keys) {
   return false;
 }
 
-void Runner::end(Place group) {
+void Runner::end(GroupIterator group) {
   for (Job* job : group->jobs) {
     job->on_end({});
   }
@@ -246,7 +246,7 @@ void Runner::start_waiting_jobs() {
       return end(group);
     }
     start_anew(*group);
-    if (go_on(group)) {
+    if (advance(group)) {
       end(group);
     }
   }
@@ -255,7 +255,7 @@ void Runner::start_waiting_jobs() {
 // --- attempts ------------------------------------------------------------------------------------
 
 /// True: the group has ended. False: a command is under way.
-bool Runner::go_on(Place group) {
+bool Runner::advance(GroupIterator group) {
   while (plan(*group)) {
     ReplyView reply;
     if (service_.gives_views() && group->items->bytes() > ViewedItems::bytes_max) {
@@ -284,7 +284,7 @@ bool Runner::go_on(Place group) {
 }
 
 /// A burst of scripts gets its views at once. Between their runs, the loop must serve its sockets.
-void Runner::on_reply(Place group, const Reply& reply) {
+void Runner::on_reply(GroupIterator group, const Reply& reply) {
   if (!reply.view || work_ < turn_work_default) {
     return resume(group, reply);
   }
@@ -307,8 +307,8 @@ void Runner::resume_queued() {
   }
 }
 
-void Runner::resume(Place group, const Reply& reply) {
-  if (hear(*group, reply, reply.view) || go_on(group)) {
+void Runner::resume(GroupIterator group, const Reply& reply) {
+  if (hear(*group, reply, reply.view) || advance(group)) {
     end(group);
     start_waiting_jobs();
   }
@@ -328,7 +328,7 @@ Duration Runner::time_of_run(Group& group, const Basis& basis) {
 std::optional<Changes> Runner::run_jobs(Group& group) {
   Basis basis = group.items->begin_run();
   basis.script_bytes_max = script_bytes_max_;
-  Workspace items{*group.items, basis, Workspace::Place::door};
+  Workspace items{*group.items, basis, Workspace::Location::door};
   group.recording.clear();
   if (service_.gives_views() && service_.store_level() >= third_feature_level) {
     items.record_in(&group.recording);
@@ -343,7 +343,7 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
   }
   Duration utc = time_of_run(group, items.basis());
   std::uint64_t work = 0;
-  std::size_t places = jobs_together_max - group.jobs.size();  // for followers
+  std::size_t jobs_left = jobs_together_max - group.jobs.size();  // for followers
   for (std::size_t i = 0; i < group.jobs.size(); ++i) {
     std::size_t answer_bytes = 0;
     for (Job* job = group.jobs[i]; job != nullptr; job = job->next) {
@@ -361,10 +361,10 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
       }
       work += cost.work;
       answer_bytes += job->answer.size();
-      if (places == 0 || work >= work_together_enough || answer_bytes >= answer_bytes_enough) {
+      if (jobs_left == 0 || work >= work_together_enough || answer_bytes >= answer_bytes_enough) {
         job->next = nullptr;
       }
-      places -= job->next != nullptr ? 1 : 0;
+      jobs_left -= job->next != nullptr ? 1 : 0;
     }
     if (work >= work_together_enough) {
       postpone(group, i + 1);

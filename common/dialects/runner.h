@@ -103,7 +103,7 @@ class Runner {
     bool needs_writes = false;         // the store has refused such a commit
     bool is_optional = false;          // the answers are right even if the commit fails
   };
-  using Place = std::list<Group>::iterator;
+  using GroupIterator = std::list<Group>::iterator;
 
   Service::Work work_of(Job& job);
   bool run_alone(Job& job);
@@ -111,10 +111,10 @@ class Runner {
   void start_anew(Group& group);
   void postpone(Group& group, std::size_t jobs_kept);
   bool hold_keys(Group& group, std::span<const Bytes> keys);
-  void end(Place group);
+  void end(GroupIterator group);
   void start_waiting_jobs();
 
-  bool go_on(Place group);
+  bool advance(GroupIterator group);
   Duration time_of_run(Group& group, const Basis& basis);
   std::optional<Changes> run_jobs(Group& group);
   bool plan(Group& group);
@@ -122,9 +122,9 @@ class Runner {
   void plan_command(Group& group, Program program) const;
   bool hear(Group& group, const ReplyView& reply, const std::shared_ptr<StoreView>& view);
   bool hear_refusal(Group& group, const ReplyView& reply);
-  void on_reply(Place group, const Reply& reply);
+  void on_reply(GroupIterator group, const Reply& reply);
   void resume_queued();
-  void resume(Place group, const Reply& reply);
+  void resume(GroupIterator group, const Reply& reply);
 
   std::uint64_t& writer_like(const Job& job) { return writers_[job.script % writers_.size()]; }
 
@@ -133,7 +133,7 @@ class Runner {
   Random random_;
   std::list<Group> groups_;
   /// These groups have their views, and wait for a later turn of the loop.
-  std::deque<std::pair<Place, Reply>> queued_;
+  std::deque<std::pair<GroupIterator, Reply>> queued_;
   std::uint64_t work_ = 0;              // of all runs since the last such turn began
   std::uint64_t script_bytes_max_ = 0;  // by the memory limit in the latest view
   JobLines lines_;

@@ -19,7 +19,7 @@ namespace kv::commands {
 namespace {
 
 constexpr unsigned lists = 256;
-/// What the store counts for a script besides its text, with its place in a list. Rounded down.
+/// What the store counts for a script besides its text, with its entry in a list. Rounded down.
 constexpr std::uint64_t entry_bytes = 120;
 
 /// A list of scripts. Its stored form has the name and the size of each one, oldest first.

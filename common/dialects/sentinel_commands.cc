@@ -140,7 +140,7 @@ void sentinel_own_id(DoorCall& call) {
   call.out.bulk(call.server.sentinels.view().id);
 }
 
-void tell_role(DoorCall& call) {
+void answer_role(DoorCall& call) {
   wire::RespWriter& out = call.out;
   if (call.server.health().offer == Offer::writes) {
     out.array(3);
@@ -181,7 +181,7 @@ ClientVantage vantage_of(const DoorCall& call) {
 std::vector<CommandInfo> sentinel_commands() {
   using enum Access;
   return {
-      {"role", 1, at_door<tell_role>, connection},
+      {"role", 1, at_door<answer_role>, connection},
       {"sentinel", -2, nullptr, server},
       {"sentinel|ckquorum", 3, at_door<sentinel_check_quorum>, connection},
       {"sentinel|get-master-addr-by-name", 3, at_door<sentinel_master_address>, connection},

@@ -36,8 +36,8 @@ std::vector<std::string_view> flags_of(const CommandInfo& command) {
 }
 
 /// The keys of a subcommand come after its name.
-std::array<int, 3> key_places_of(const CommandInfo& command) {
-  const auto [first, last, step] = key_places(command.keys);
+std::array<int, 3> key_positions_of(const CommandInfo& command) {
+  const auto [first, last, step] = key_positions(command.keys);
   const int shift = is_subcommand(command) && step != 0 ? 1 : 0;
   return {first + shift, last + shift, step};
 }
@@ -51,8 +51,8 @@ void describe(wire::RespWriter& out, const CommandInfo& command) {
   for (const std::string_view flag : flags) {
     out.simple(flag);
   }
-  for (const int place : key_places_of(command)) {
-    out.integer(place);
+  for (const int position : key_positions_of(command)) {
+    out.integer(position);
   }
   out.array(0);  // categories of access control
   out.array(0);  // tips
@@ -123,7 +123,7 @@ std::vector<ByteView> keys_among(const std::vector<ByteView>& words, const Comma
     const auto first = words.begin() + 3;
     return {first, first + static_cast<std::ptrdiff_t>(count <= words.size() - 3 ? count : 0)};
   }
-  const auto [first, last, step] = key_places_of(command);
+  const auto [first, last, step] = key_positions_of(command);
   const std::size_t end = last < 0 ? words.size() : static_cast<std::size_t>(last) + 1;
   std::vector<ByteView> keys;
   for (auto i = static_cast<std::size_t>(first); i < end; i += static_cast<std::size_t>(step)) {

@@ -20,7 +20,7 @@ namespace kv {
 /// How much of its latest changes a server keeps: --history-max.
 inline constexpr std::uint64_t history_bytes_default = 8 * 1024 * 1024;
 
-/// A place in the history of changes. It means the same at all replicas.
+/// A point in the history of changes. It means the same at all replicas.
 struct Position {
   /// As `index`: after all changes of the revision.
   static constexpr std::uint32_t whole = UINT32_MAX;

@@ -81,11 +81,11 @@ Notice notice_of_command(std::string_view command) {
 std::optional<NoticeChoice> NoticeChoice::of(std::string_view letters) {
   NoticeChoice choice;
   for (const char letter : letters) {
-    const std::size_t place = choice_letters.find(letter);
-    if (place == std::string_view::npos && letter != 'A') {
+    const std::size_t bit = choice_letters.find(letter);
+    if (bit == std::string_view::npos && letter != 'A') {
       return std::nullopt;
     }
-    choice.bits_ |= letter == 'A' ? all_classes : 1U << place;
+    choice.bits_ |= letter == 'A' ? all_classes : 1U << bit;
   }
   return choice;
 }

@@ -348,7 +348,7 @@ Command view_of_page(const Scan& scan) {
 }  // namespace
 
 Command key_page_command(std::uint64_t from, std::size_t keys_max) {
-  return view_of_page({.from = from, .keys_most = keys_max});
+  return view_of_page({.from = from, .keys_max = keys_max});
 }
 
 Command prefix_page_command(ByteView prefix, std::uint64_t from) {
@@ -356,7 +356,7 @@ Command prefix_page_command(ByteView prefix, std::uint64_t from) {
   for (const char byte : prefix.substr(0, key_bytes_max)) {
     pattern.append({'\\', byte});
   }
-  return view_of_page({.from = from, .keys_most = Scan::matching_keys, .pattern = pattern + "*"});
+  return view_of_page({.from = from, .keys_max = Scan::matching_keys, .pattern = pattern + "*"});
 }
 
 KeyPage key_page_of(const Reply& reply, ByteView prefix) {

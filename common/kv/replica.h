@@ -142,7 +142,7 @@ class Replica {
   /// The host calls this when the disk becomes full, or has space again. It has space at the start.
   /// On a full disk the host refuses clients' writes, and records go to a reserve that lets running
   /// work finish. When the reserve is used up, nothing becomes durable until there is space again.
-  virtual void see_room(bool has_room) { static_cast<void>(has_room); }
+  virtual void set_has_space(bool has_disk_space) { static_cast<void>(has_disk_space); }
   /// Returns when the host must call tick() next, or `never` if no timer runs.
   virtual Instant wake_at() const = 0;
 
@@ -150,7 +150,7 @@ class Replica {
   /// can be deleted. Only one snapshot can be open. Returns false if it can't freeze one now, for
   /// example while a peer receives the state. Then nothing has changed, and the host retries later.
   virtual bool begin_snapshot() = 0;
-  /// Returns the snapshot's next chunk, of at most about snapshot_piece_bytes_max. The result is
+  /// Returns the snapshot's next chunk, of at most about snapshot_chunk_bytes_max. The result is
   /// empty after the last chunk. Other calls may come in between, and don't change the snapshot.
   virtual Bytes next_snapshot_piece() = 0;
   /// The host calls this in each turn. Nothing means unknown: then the last
@@ -192,6 +192,6 @@ inline bool is_ordered(const Command& write) {
   return write.stamp.feature_level >= third_feature_level;
 }
 
-inline constexpr std::size_t snapshot_piece_bytes_max = 256 * 1024;
+inline constexpr std::size_t snapshot_chunk_bytes_max = 256 * 1024;
 
 }  // namespace kv

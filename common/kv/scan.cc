@@ -17,7 +17,7 @@ Command command_of(const Scan& scan) {
   Command command;
   command.verb = Verb::scan;
   write_varint(command.value, scan.from);
-  write_varint(command.value, scan.keys_most);
+  write_varint(command.value, scan.keys_max);
   write_varint(command.value, static_cast<std::uint64_t>(scan.which) |
                                   (scan.limits_values ? limits_values_bit : 0));
   write_varint(command.value, scan.now_ms);
@@ -37,7 +37,7 @@ std::optional<Scan> scan_of(ByteView bytes) {
     }
     number = *read;
   }
-  const auto [from, keys_most, bits, now_ms, kind, database, overdue_ms] = numbers;
+  const auto [from, keys_max, bits, now_ms, kind, database, overdue_ms] = numbers;
   const std::uint64_t which = bits & ~limits_values_bit;
   if (which > static_cast<std::uint64_t>(Scan::Which::due) ||
       kind > static_cast<std::uint64_t>(last_of(ItemKind{})) + 1 ||
@@ -45,7 +45,7 @@ std::optional<Scan> scan_of(ByteView bytes) {
     return std::nullopt;
   }
   return Scan{.from = from,
-              .keys_most = keys_most,
+              .keys_max = keys_max,
               .which = static_cast<Scan::Which>(which),
               .now_ms = now_ms,
               .kind = kind == 0 ? std::nullopt : std::optional{static_cast<ItemKind>(kind - 1)},

@@ -19,10 +19,10 @@ namespace kv {
 
 inline constexpr std::size_t scan_keys_max = 1000;             // of a page
 inline constexpr std::size_t scan_page_bytes_max = 64 * 1024;  // and one key more
-/// The place where a page begins is below 2^scan_place_bits for one store, and below 2^53 for
+/// The position where a page begins is below 2^scan_position_bits for one store, and below 2^53 for
 /// several. So programs can keep it as a floating-point number.
-inline constexpr unsigned scan_place_bits = 44;
-inline constexpr std::uint64_t scan_place_mask = (std::uint64_t{1} << scan_place_bits) - 1;
+inline constexpr unsigned scan_position_bits = 44;
+inline constexpr std::uint64_t scan_position_mask = (std::uint64_t{1} << scan_position_bits) - 1;
 
 /// What a page holds so far.
 struct PageSize {
@@ -43,14 +43,14 @@ struct Scan {
   enum class Which : std::uint8_t { all, alive, over, due };
   /// As `database`: the stored keys of the items of all databases.
   static constexpr unsigned every_database = UINT8_MAX;
-  /// As `keys_most`: all keys that match `pattern` (commands/glob.h), in one page and in any order.
+  /// As `keys_max`: all keys that match `pattern` (commands/glob.h), in one page and in any order.
   static constexpr std::uint64_t every_key = UINT64_MAX;
-  /// As `keys_most`: a page of keys that match `pattern`. Unless it is full, it passes 1/256 of the
+  /// As `keys_max`: a page of keys that match `pattern`. Unless it is full, it passes 1/256 of the
   /// store. So the scan ends however fast other keys come.
   static constexpr std::uint64_t matching_keys = UINT64_MAX - 1;
 
   std::uint64_t from = 0;  // 0: the beginning; else `next` of the page before
-  std::uint64_t keys_most = 10;
+  std::uint64_t keys_max = 10;
   Which which = Which::all;
   std::uint64_t now_ms = 0;      // for `alive` and `over`
   std::optional<ItemKind> kind;  // nothing: all kinds

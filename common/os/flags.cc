@@ -154,7 +154,7 @@ constexpr const char* other_group = "Other flags";
 /// CLI11's formatter, with our order of the groups, and wrapped: CLI11 2.1 wraps nothing. man.sh
 /// and the completion read this layout, so the page must not change with CLI11's version.
 struct WrappingFormatter final : CLI::Formatter {
-  static constexpr std::size_t columns_least = 60;
+  static constexpr std::size_t columns_min = 60;
   static constexpr std::size_t columns_max = 100;
   static constexpr std::size_t help_column = 32;
 
@@ -537,7 +537,7 @@ std::optional<int> Flags::parse(int argc, const char* const* argv) {
   std::string error;
   if (const std::size_t columns = window_columns(STDOUT_FILENO); columns != 0) {
     parser_->formatter->columns =
-        std::clamp(columns, WrappingFormatter::columns_least, WrappingFormatter::columns_max);
+        std::clamp(columns, WrappingFormatter::columns_min, WrappingFormatter::columns_max);
   }
   const auto exit_code = parse({argv + 1, argv + argc}, output, error);
   if (const auto printed = print_now(output); !printed) {

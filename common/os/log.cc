@@ -30,7 +30,7 @@ namespace {
 
 constexpr Duration complaint_interval = std::chrono::minutes{1};
 constexpr std::size_t queue_batches_wanted = 64;
-constexpr std::size_t batch_room = 4096;  // for the line that completes a batch
+constexpr std::size_t batch_spare_bytes = 4096;  // for the line that completes a batch
 
 // So long before the deadline of the process, a slow reader gets no more lines, and then not even
 // the count of those that were dropped.
@@ -157,14 +157,14 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 
   /// Returns how many bytes were written: all, unless there was an error, which it has reported.
   std::size_t write(std::string_view lines, Duration ends_early) {
-    const auto gives_up = [this, ends_early](bool has_room, bool within_line) {
+    const auto gives_up = [this, ends_early](bool is_writable, bool within_line) {
       const Instant closing = closing_since;
       const Instant now = run_now();
       const Instant deadline = process_deadline();
       return (deadline != never &&
               now >= deadline - (within_line ? notice_ends_early : ends_early)) ||
-             (!has_room && closing != never &&
-              now - std::max(file.last_progress(), closing) >= options.close_patience);
+             (!is_writable && closing != never &&
+              now - std::max(file.last_progress(), closing) >= options.close_timeout);
     };
     const char* why = "";
     const std::size_t written = file.write(lines, gives_up, why);
@@ -187,7 +187,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   /// For the thread that closes. False if the writing thread is stuck in a write. That happens with
   /// a blocking standard error: poll() promises space for a byte, not for a line.
   bool await_finish() {
-    const Duration timeout = std::max(options.close_patience, held_write_timeout_min);
+    const Duration timeout = std::max(options.close_timeout, held_write_timeout_min);
     MutexLock lock{finish_mutex};
     while (!finish_came.wait_for(lock, close_look_interval,
                                  [this]() QUINTET_REQUIRES(finish_mutex) { return finished; })) {
@@ -368,7 +368,7 @@ LogWriter::LogWriter(Log& log)
     : log_{log},
       full_bytes_{std::clamp(log.options_.pending_bytes_max / queue_batches_wanted, batch_bytes,
                              batch_bytes_max)},
-      batch_(batch_bytes + batch_room, '\0'),
+      batch_(batch_bytes + batch_spare_bytes, '\0'),
       used_{sizeof(BatchHead)} {
   for (const Level level : {Level::debug, Level::info, Level::warn, Level::error}) {
     std::string& text = after_time_[static_cast<std::size_t>(level)];
@@ -394,9 +394,9 @@ void LogWriter::write(Level level, std::string_view fields) {
   end(level, at + fields.size());
 }
 
-char* LogWriter::begin(Level level, WallTime time, std::size_t room) {
+char* LogWriter::begin(Level level, WallTime time, std::size_t fields_bytes_max) {
   const std::string& after_time = after_time_[static_cast<std::size_t>(level)];
-  const std::size_t needed = used_ + TimeStamp::bytes + after_time.size() + room + 1;
+  const std::size_t needed = used_ + TimeStamp::bytes + after_time.size() + fields_bytes_max + 1;
   if (needed > batch_.size()) [[unlikely]] {
     batch_.resize(needed);
   }
@@ -434,7 +434,7 @@ void LogWriter::flush() {
   lines_ = 0;
   used_ = sizeof(BatchHead);
   if (batch_.size() > 2 * batch_bytes_max) {
-    std::string(batch_bytes + batch_room, '\0').swap(batch_);  // after a huge line
+    std::string(batch_bytes + batch_spare_bytes, '\0').swap(batch_);  // after a huge line
   }
 }
 

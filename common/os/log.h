@@ -50,7 +50,7 @@ class Log {
     Level level = Level::info;
     bool for_owner_alone = false;  // only the owner can read a new file, since it has values
     std::size_t pending_bytes_max = std::size_t{16} * 1024 * 1024;
-    Duration close_patience = std::chrono::seconds{2};
+    Duration close_timeout = std::chrono::seconds{2};
     /// At level debug, for a person who follows single operations: replicas leave idle traffic out,
     /// and under load the log takes only a sample (LogSample).
     bool steps = false;
@@ -72,7 +72,7 @@ class Log {
   ~Log();  // as close()
 
   /// Waits until all lines are in the file. Writers must have flushed, and must not write any more.
-  /// If the path is a pipe and its reader takes nothing for `close_patience`, the rest is dropped
+  /// If the path is a pipe and its reader takes nothing for `close_timeout`, the rest is dropped
   /// and standard error says how many lines.
   void close();
 
@@ -122,9 +122,10 @@ class LogWriter {
   /// passed on at once, others when the batch is full or at flush().
   void write(Level level, std::string_view fields);
 
-  /// The same without a copy, for a level that the log wants. Write at most `room` bytes of fields
-  /// to the address that begin() returns, then tell end() where they end. No other call in between.
-  char* begin(Level level, WallTime time, std::size_t room);
+  /// The same without a copy, for a level that the log wants. Write at most `fields_bytes_max`
+  /// bytes of fields to the address that begin() returns, then tell end() where they end. No other
+  /// call in between.
+  char* begin(Level level, WallTime time, std::size_t fields_bytes_max);
   void end(Level level, const char* fields_end);
 
   /// Passes the collected lines on. Call it within flush_interval after holds_lines() became true.

@@ -18,7 +18,7 @@
 namespace kv::host {
 namespace {
 
-constexpr int room_poll_ms = 50;
+constexpr int writable_poll_ms = 50;
 constexpr int turn_poll_ms = 1;
 
 /// These are not opened again: that fails for a socket, and for the pipe of another user.
@@ -71,7 +71,7 @@ Result<Descriptor> open_to_append(const std::string& path, mode_t mode) {
 }
 
 /// The lines that a pipe takes in one piece, or the first line if that is longer.
-std::string_view first_piece(std::string_view lines) {
+std::string_view first_chunk(std::string_view lines) {
   const std::size_t last = lines.substr(0, PIPE_BUF).rfind('\n');
   return lines.substr(0, (last != std::string_view::npos ? last : lines.find('\n')) + 1);
 }
@@ -119,7 +119,7 @@ Result<> LogFile::open(const std::string& path, bool for_owner_alone, bool hidde
 
 std::size_t LogFile::write(std::string_view lines, const GivesUp& gives_up, const char*& why) {
   const auto put = [&](std::string_view text) {
-    return has_reader_ ? write_in_pieces(text, gives_up, why) : write_to_disk(text, why);
+    return has_reader_ ? write_in_chunks(text, gives_up, why) : write_to_disk(text, why);
   };
   if (lines.empty() || (torn_ && put("\n") != 1)) {
     return 0;
@@ -146,7 +146,7 @@ std::size_t LogFile::write_to_disk(std::string_view lines, const char*& why) {
 
 /// A pipe keeps up to PIPE_BUF bytes together. For longer lines, and for terminals and sockets that
 /// take a part, our processes take turns: each holds a lock until its line has ended.
-std::size_t LogFile::write_in_pieces(std::string_view lines, const GivesUp& gives_up,
+std::size_t LogFile::write_in_chunks(std::string_view lines, const GivesUp& gives_up,
                                      const char*& why) {
   std::size_t done = 0;
   bool within_line = false;
@@ -155,9 +155,9 @@ std::size_t LogFile::write_in_pieces(std::string_view lines, const GivesUp& give
       why = "no program reads it";
       break;
     }
-    const std::string_view piece = first_piece(lines.substr(done));
+    const std::string_view chunk = first_chunk(lines.substr(done));
     held_since_ = run_now();
-    const ssize_t written = ::write(number_, piece.data(), piece.size());
+    const ssize_t written = ::write(number_, chunk.data(), chunk.size());
     held_since_ = never;
     if (written > 0) {
       done += static_cast<std::size_t>(written);
@@ -179,15 +179,15 @@ std::size_t LogFile::write_in_pieces(std::string_view lines, const GivesUp& give
 
 /// Waits for buffer space and for the lock. False if the caller gives up.
 bool LogFile::take_turn(const GivesUp& gives_up, bool within_line) {
-  pollfd room{.fd = number_, .events = POLLOUT, .revents = 0};
+  pollfd polled{.fd = number_, .events = POLLOUT, .revents = 0};
   while (true) {
-    const bool has_room = ::poll(&room, 1, 0) > 0;
-    if (gives_up(has_room, within_line)) {
+    const bool is_writable = ::poll(&polled, 1, 0) > 0;
+    if (gives_up(is_writable, within_line)) {
       return false;
     }
-    if (!has_room) {
+    if (!is_writable) {
       locked_out_ = never;
-      ::poll(&room, 1, room_poll_ms);
+      ::poll(&polled, 1, writable_poll_ms);
     } else if (lock(F_WRLCK)) {
       locked_out_ = never;
       return true;

@@ -18,7 +18,7 @@ class LogFile {
  public:
   /// Asked before and while a pipe, socket or terminal is written: whether to stop. It is told
   /// whether there is buffer space now, and whether a line has begun.
-  using GivesUp = std::function<bool(bool has_room, bool within_line)>;
+  using GivesUp = std::function<bool(bool is_writable, bool within_line)>;
 
   /// How long a process that does not write may keep the others from writing, as after SIGSTOP.
   static constexpr Duration turn_timeout = std::chrono::seconds{1};
@@ -39,7 +39,7 @@ class LogFile {
 
  private:
   std::size_t write_to_disk(std::string_view lines, const char*& why);
-  std::size_t write_in_pieces(std::string_view lines, const GivesUp& gives_up, const char*& why);
+  std::size_t write_in_chunks(std::string_view lines, const GivesUp& gives_up, const char*& why);
   bool take_turn(const GivesUp& gives_up, bool within_line);
   bool lock(short type) const;
 

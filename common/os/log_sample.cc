@@ -19,8 +19,8 @@ std::int64_t second_of(WallTime time) {
 
 LogSample::Choice LogSample::choose(WallTime now, Level level, std::string_view fields) {
   Choice choice;
-  debug_.see_pause(now, choice);
-  info_.see_pause(now, choice);
+  debug_.on_pause(now, choice);
+  info_.on_pause(now, choice);
   const bool is_step = level == Level::debug || (level == Level::info && fields.contains(" op="));
   if (is_step || !is_rare(now, fields)) {
     (level == Level::debug ? debug_ : info_).spend(now, std::ssize(fields), choice);
@@ -36,8 +36,8 @@ bool LogSample::is_rare(WallTime now, std::string_view fields) {
   return ++lines_by_event_[std::string{fields.substr(0, fields.find(' '))}] <= rare_lines_max;
 }
 
-void LogSample::Budget::see_pause(WallTime now, Choice& choice) {
-  if (is_under_load_ && now - last_line_ >= pause_least) {
+void LogSample::Budget::on_pause(WallTime now, Choice& choice) {
+  if (is_under_load_ && now - last_line_ >= pause_min) {
     is_under_load_ = false;
     end_gap(now, choice);
   }

@@ -33,7 +33,7 @@ class LogSample {
   static constexpr std::int64_t refill_bytes_per_second = std::int64_t{8} * 1024;  // of each
   static constexpr std::int64_t sample_bytes = std::int64_t{128} * 1024;
   /// Without a line for so long, the load has paused.
-  static constexpr Duration pause_least = std::chrono::milliseconds{200};
+  static constexpr Duration pause_min = std::chrono::milliseconds{200};
   /// A warning, or an event of no operation, is rare up to so many lines a second.
   static constexpr std::uint32_t rare_lines_max = 5;
 
@@ -47,7 +47,7 @@ class LogSample {
   class Budget {
    public:
     Budget(Level level, std::int64_t bytes) : level_(level), bytes_max_(bytes), bytes_(bytes) {}
-    void see_pause(WallTime now, Choice& choice);
+    void on_pause(WallTime now, Choice& choice);
     void spend(WallTime now, std::int64_t bytes, Choice& choice);
 
    private:

@@ -99,7 +99,7 @@ void Clients::handle(const Event& event) {
     case EventKind::answer:
       on_answer(event.target, world_.tells[event.item]);
       return world_.tells.give(event.item);
-    case EventKind::patience:
+    case EventKind::timeout_check:
       return check_timeouts(event.target);
     default:
       check(false);
@@ -291,7 +291,8 @@ void Clients::attempt(std::uint32_t number, Client& client) {
   world_.ask(client.node, id, client.command);
   const Load& load = scenario_.load;
   client.check_at =
-      world_.now() + (client.once ? std::max(load.patience, single_attempt_timeout) : load.timeout);
+      world_.now() +
+      (client.once ? std::max(load.operation_timeout, single_attempt_timeout) : load.timeout);
   plan_check(number, client);
 }
 
@@ -368,7 +369,7 @@ void Clients::give_up_or_retry(std::uint32_t number, Client& client) {
     if (client.once && !world_.violation()) {
       return end(number, client, Status::unknown, "");
     }
-  } else if (client.once || world_.now() - client.called >= scenario_.load.patience) {
+  } else if (client.once || world_.now() - client.called >= scenario_.load.operation_timeout) {
     return end(number, client, client.maybe_done ? Status::unknown : Status::unavailable, "");
   }
   if (!world_.violation()) {
@@ -463,7 +464,8 @@ void Clients::plan_issue(std::uint32_t number, Duration delay) {
 void Clients::plan_check(std::uint32_t number, Client& client) {
   if (client.check_at < client.check_planned) {
     client.check_planned = client.check_at;
-    world_.after(client.check_at - world_.now(), {.kind = EventKind::patience, .target = number});
+    world_.after(client.check_at - world_.now(),
+                 {.kind = EventKind::timeout_check, .target = number});
   }
 }
 

@@ -75,7 +75,7 @@ std::string Coverage::text() const {
 
 std::string Coverage::shortfall(bool must_reach_all) const {
   std::string text;
-  if (runs_ >= judged_runs_least && excused() * 100 > runs_ * excused_percent_max) {
+  if (runs_ >= judged_runs_min && excused() * 100 > runs_ * excused_percent_max) {
     text += "too few runs test that the cluster recovers: more than " +
             std::to_string(excused_percent_max) +
             " % had faults so severe that the cluster was not required to recover; draw such "

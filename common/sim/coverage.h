@@ -21,7 +21,7 @@ inline constexpr std::size_t branches_max = 64;
 inline constexpr std::uint64_t excused_percent_max = 5;
 /// excused_percent_max is enforced only if there are at least this many runs. A smaller sample may
 /// exceed that percentage by chance.
-inline constexpr std::uint64_t judged_runs_least = 1000;
+inline constexpr std::uint64_t judged_runs_min = 1000;
 
 /// Returns the protocol's own rare branches, plus the rare branches of the code that all protocols
 /// share: the host and DiskIdentity.

@@ -5,8 +5,8 @@
 
 namespace kv::sim {
 
-void JournalingReplica::restore(ByteView snapshot_piece) {
-  const StateMachine::Restored restored = machine_.restore(snapshot_piece);
+void JournalingReplica::restore(ByteView snapshot_chunk) {
+  const StateMachine::Restored restored = machine_.restore(snapshot_chunk);
   // The host has already verified the snapshot's bytes.
   check(restored != StateMachine::Restored::damaged);
   restoring_ = restored == StateMachine::Restored::more;

@@ -11,7 +11,7 @@ namespace kv::sim {
 
 class JournalingReplica final : public Replica {
  public:
-  void restore(ByteView snapshot_piece) override;
+  void restore(ByteView snapshot_chunk) override;
   void recover(ByteView record) override;
   void start(Instant now, Effects& out) override;
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;

@@ -54,7 +54,7 @@ class Protocol {
 
   /// Called if the scenario has triggers, which wait for log lines. Replicas that are created from
   /// now on must log the lines of this level and above.
-  virtual void note_at_least(Level) {}
+  virtual void set_log_level(Level) {}
 
   /// Called if the simulated disks have a server's sizes divided by `factor`. Replicas that are
   /// created from now on should divide the sizes of their messages by it too.
@@ -81,7 +81,7 @@ class Protocol {
   /// Converts a backup into a snapshot in this protocol's format, and passes each chunk to the
   /// callback. The nodes of the restored cluster start from that snapshot. By default there are no
   /// chunks, so the cluster starts empty.
-  virtual void write_first_snapshot(const RestoredState&, const OnPiece&) {}
+  virtual void write_first_snapshot(const RestoredState&, const OnChunk&) {}
 
   std::unique_ptr<Guests> guests;  // additional clients, such as Redis clients; may be null
 };

@@ -7,7 +7,7 @@
 #include "common/checker/proof.h"
 #include "common/core/check_argument.h"
 #include "common/kv/items/budget.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/replica/members/members.h"
 #include "common/sim/clients.h"
 #include "common/sim/machine/ailments.h"
@@ -26,19 +26,18 @@ namespace {
 /// A new cluster needs at most this long until it can serve.
 constexpr Duration time_to_begin = std::chrono::seconds{1};
 /// An operator changes the members for at least this long, even in a run without faults.
-constexpr Duration operated_least = std::chrono::milliseconds{1500};
+constexpr Duration operated_min = std::chrono::milliseconds{1500};
 constexpr std::uint64_t judging_steps_max = 20'000'000;  // about two seconds
 
 // The ranks of planned events: see EventQueue.
 constexpr std::uint64_t first_fault = nodes_max + 1;
 constexpr std::uint64_t first_asked = first_fault + 2 * faults_max;
-static_assert(first_asked + asked_max < planned_places);
+static_assert(first_asked + asked_max < planned_ranks);
 
 /// Returns the replica's handshake. Its disk ID is 0 if the replica is down, or has no handshake.
-Introduction introduction_of(const Replica* replica) {
+Handshake handshake_of(const Replica* replica) {
   const auto* const members = dynamic_cast<const Members*>(replica);
-  return members != nullptr && members->may_change() ? members->members().introduction
-                                                     : Introduction{};
+  return members != nullptr && members->may_change() ? members->members().handshake : Handshake{};
 }
 
 std::string first_line_of(const Protocol& protocol, const Scenario& scenario) {
@@ -165,9 +164,9 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
       replicas_(scenario_.nodes),
       active_(scenario_.faults.size()) {
   if (has_triggers(scenario_)) {
-    protocol.note_at_least(Triggers::level_least);
+    protocol.set_log_level(Triggers::level_min);
   }
-  if (scenario_.disk.snapshot_least > 0) {
+  if (scenario_.disk.snapshot_min > 0) {
     protocol.scale_down(scale_of(scenario_.disk));
   }
   prepare_ailments(scenario_, protocol, *world_);
@@ -437,7 +436,7 @@ void Simulator::step(const Event& event) {
     case EventKind::answer:
       return event.target == operator_client ? operated_->handle(event) : clients_->handle(event);
     case EventKind::issue:
-    case EventKind::patience:
+    case EventKind::timeout_check:
       return clients_->handle(event);
     case EventKind::fault_begins:
       return begin_fault(event.item);
@@ -482,7 +481,7 @@ void Simulator::check_cluster(NodeId stepped) {
     }
   }
   if (operated_) {
-    operated_->see(stepped);
+    operated_->observe(stepped);
   }
   if (world_->violation() ||
       (operated_ && (operated_->is_void() || !operated_->has_one_cluster()))) {
@@ -525,9 +524,9 @@ void Simulator::connect(NodeId one, NodeId other) {
     return;
   }
   for (const auto& [from, to] : {std::pair{one, other}, std::pair{other, one}}) {
-    const Introduction introduction = introduction_of(node(from).replica());
-    if (from != to && introduction.disk != 0) {
-      world_->send(from, {.to = to, .message = wire::encode_introduction(introduction)});
+    const Handshake handshake = handshake_of(node(from).replica());
+    if (from != to && handshake.disk != 0) {
+      world_->send(from, {.to = to, .message = wire::encode_handshake(handshake)});
     }
   }
 }
@@ -553,8 +552,8 @@ void Simulator::become_calm() {
   for (const auto& each : nodes_) {
     each->lift_hidden_quota();
   }
-  if (operated_ && now() < began_ + operated_least) {
-    return world_->after(began_ + operated_least - now(), {.kind = EventKind::calm});
+  if (operated_ && now() < began_ + operated_min) {
+    return world_->after(began_ + operated_min - now(), {.kind = EventKind::calm});
   }
   if (operated_) {
     return operated_->begin_repair(scenario_.expect.answers_within.value_or(Duration{}));
@@ -567,12 +566,12 @@ void Simulator::become_calm() {
 }
 
 void Simulator::demand_answers(bool serves) {
-  world_->note({0}, Level::info,
-               wire::LogFields{}
-                   .add("event", "calm")
-                   .add("up", nodes_up())
-                   .add("serves", serves ? "yes" : "no")
-                   .text());
+  world_->log_event({0}, Level::info,
+                    wire::LogFields{}
+                        .add("event", "calm")
+                        .add("up", nodes_up())
+                        .add("serves", serves ? "yes" : "no")
+                        .text());
   clients_->calm(serves, scenario_.expect.answers_within);
 }
 
@@ -642,11 +641,11 @@ void Simulator::judge_history() {
   const std::vector<Operation>& judged = may_lose_writes ? eased : history();
   const CheckResult result = check_history(judged, {.steps_max = judging_steps_max});
   if (result.verdict == Verdict::not_linearizable) {
-    world_->fail("the_history_is_linearizable", "\n" + prove(judged, result.piece).text);
+    world_->fail("the_history_is_linearizable", "\n" + prove(judged, result.counterexample).text);
   } else if (result.verdict == Verdict::cannot_tell) {
     ++world_->counts.histories_not_judged;  // too many unknown results to decide
-    world_->note({0}, Level::warn,
-                 wire::LogFields{}.add("event", "not_judged").add("why", result.why).text());
+    world_->log_event({0}, Level::warn,
+                      wire::LogFields{}.add("event", "not_judged").add("why", result.why).text());
   }
 }
 
@@ -666,9 +665,9 @@ bool Simulator::is_undisturbed(const Fault& fault) const {
 /// Whether a running replica has a disk ID for that node in its member list.
 bool Simulator::is_listed(NodeId node) const {
   return std::ranges::any_of(replicas_, [node](const Replica* replica) {
-    const Introduction introduction = introduction_of(replica);
-    const DiskOfMember* const member = introduction.list.find(node);
-    return introduction.list.cluster != 0 && member != nullptr && member->disk != 0;
+    const Handshake handshake = handshake_of(replica);
+    const DiskOfMember* const member = handshake.list.find(node);
+    return handshake.list.cluster != 0 && member != nullptr && member->disk != 0;
   });
 }
 

@@ -79,7 +79,7 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
   const Fault& fault = scenario_.faults[index];
   Node& victim = node(active.node);
   if (operated_) {
-    operated_->see_fault(index, fault, active.node);
+    operated_->on_fault(index, fault, active.node);
   }
   switch (fault.kind) {
     case FaultKind::crash:
@@ -303,7 +303,7 @@ void Simulator::log_fault(const char* event, const Fault& fault, const Active& a
   // must still equal that of a run in which the length was known.
   Fault without_end = fault;
   without_end.lasts.reset();
-  world_->note({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));
+  world_->log_event({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));
 }
 
 }  // namespace kv::sim

@@ -20,7 +20,7 @@ using std::chrono::milliseconds;
 constexpr Duration first_fault_at = milliseconds{50};
 /// No disk is wiped before this time. Until the replicas have connected to each other for the first
 /// time, a node that lost its disk looks like a new node, and Paxos then waits for an operator.
-constexpr Duration wiped_at_least = milliseconds{2500};
+constexpr Duration earliest_wipe = milliseconds{2500};
 constexpr std::uint32_t repeated_crash_value_bytes = 2000;  // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};     // half a MB a second
 constexpr std::uint32_t long_writes_max = 300;
@@ -34,7 +34,7 @@ constexpr double slow_port_chance = 0.25;
 constexpr std::uint32_t unheard_starts_max = 3;
 constexpr double narrow_links_chance = 0.04;
 /// The fastest narrow link carries 6.8 MB/s. The slowest is 256 times slower.
-constexpr Duration narrow_per_kib_least = microseconds{150};
+constexpr Duration narrow_per_kib_min = microseconds{150};
 constexpr Duration long_transfer_max = std::chrono::seconds{8};
 /// The number of times that a long command may cross a link before all clients have their answers:
 /// to the leader, to the followers, and again after an election or as part of a snapshot.
@@ -130,7 +130,7 @@ void Swarm::draw_load() {
   load.think.high = random_.between(Duration{}, milliseconds{10});
   load.timeout = random_.between(milliseconds{20}, milliseconds{300});
   // Clients should rarely give up, because a history with many unknown results is hard to check.
-  load.patience = load.timeout * number(3, 12);
+  load.operation_timeout = load.timeout * number(3, 12);
   const auto pace = load.think.high / 2 + milliseconds{1};
   const auto each = static_cast<std::uint64_t>(horizon_ / pace);
   load.operations = static_cast<std::uint32_t>(
@@ -296,7 +296,7 @@ void Swarm::draw_crash(Fault& fault) {
     const bool may_be_wiped = protocol_.survives_wiped_disk && scenario_.nodes > 1;
     fault.damage = may_be_wiped && random_.chance(0.5) ? DiskDamage::wiped : DiskDamage::rot;
     if (fault.damage == DiskDamage::wiped) {
-      fault.at = std::max(fault.at, wiped_at_least);
+      fault.at = std::max(fault.at, earliest_wipe);
     }
   }
 }
@@ -373,18 +373,18 @@ void Swarm::draw_member_faults() {
     scenario_.expect.answers_within.reset();
   }
   if (random.chance(0.4)) {  // slow snapshots, so that transfers and crashes happen during them
-    scenario_.disk.snapshot_piece.high = random.between(milliseconds{1}, milliseconds{500});
+    scenario_.disk.snapshot_chunk.high = random.between(milliseconds{1}, milliseconds{500});
   }
   scenario_.load.reuses = random.chance(0.5) ? percent(50) : Share{};
   draw_losses(random);
 }
 
-/// Draws how many disks are lost. The operator may shrink the cluster to `members_least` members.
+/// Draws how many disks are lost. The operator may shrink the cluster to `members_min` members.
 /// Usually the losses are so few that even that smallest cluster could survive all of them at once.
 /// More losses are rare, because after them the cluster is often not required to recover, and the
 /// run proves little.
 void Swarm::draw_losses(Random& random) {
-  const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
+  const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_min;
   const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
   const auto drawn = static_cast<std::uint32_t>(random.between(std::min(spare, 1U), spare));
   // If writes need all members, the operator removes missing members early, and so has fewer
@@ -412,7 +412,7 @@ void Swarm::draw_narrow_links() {
       !random.chance(narrow_links_chance)) {
     return;
   }
-  const Duration least = narrow_per_kib_least * (1 << random.below(8));
+  const Duration least = narrow_per_kib_min * (1 << random.below(8));
   const Duration per_kib = random.between(least, 2 * least);
   const bool even = random.chance(0.5);
   for (std::uint32_t one = 1; one <= scenario_.nodes; ++one) {
@@ -441,7 +441,7 @@ void Swarm::draw_narrow_links() {
   load.value_bytes = std::min(load.value_bytes, 64U);
   load.think = {milliseconds{100}, milliseconds{100} + transfer / 4};
   load.timeout += milliseconds{500};
-  load.patience = load.timeout * 4;
+  load.operation_timeout = load.timeout * 4;
   load.after = 20;
   if (auto& within = scenario_.expect.answers_within) {
     *within += transfer * commands * long_transfers_allowed;

@@ -38,7 +38,7 @@ void Triggers::line(Instant at, NodeId node, Level level, std::string_view field
   if (next_ != nullptr) {
     next_->line(at, node, level, fields);
   }
-  if (level < level_least || waiting_.empty()) {
+  if (level < level_min || waiting_.empty()) {
     return;
   }
   const std::string writer = "node=" + std::to_string(node.value);

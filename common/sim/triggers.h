@@ -18,7 +18,7 @@ class Triggers final : public NoteSink {
  public:
   /// Triggers see only log lines of this level and above. Lower levels exist only with --log, and
   /// that flag must not change the run.
-  static constexpr Level level_least = Level::info;
+  static constexpr Level level_min = Level::info;
 
   /// Passes every call on to `next`, which may be null.
   explicit Triggers(NoteSink* next) : next_(next) {}

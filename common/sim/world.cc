@@ -29,10 +29,10 @@ void World::after(Duration delay, Event event) {
   queue_.push(event);
 }
 
-void World::plan(Duration at, Event event, std::uint64_t place) {
+void World::plan(Duration at, Event event, std::uint64_t rank) {
   event.at = Instant{} + at;
   check(event.at >= now_);
-  queue_.plan(event, place);
+  queue_.plan(event, rank);
 }
 
 std::optional<Event> World::next(Instant end) {
@@ -87,7 +87,7 @@ void World::report_parts(NodeId from, NodeId to, const Fate& fate, std::uint64_t
 }
 
 void World::refuse_redial(Link link, Share chance) {
-  constexpr Duration redial_least = std::chrono::microseconds{2500};  // as in a server
+  constexpr Duration redial_min = std::chrono::microseconds{2500};  // as in a server
   if (chance == Share{} || random_.below(percent(100).ppm) >= chance.ppm) {
     return;
   }
@@ -95,7 +95,7 @@ void World::refuse_redial(Link link, Share chance) {
   const std::uint32_t item = enclose(link.to, signal, 0);
   envelopes[item].is_local = true;
   const Duration round_trip = 2 * door_delay({});
-  after(random_.between(redial_least, 2 * redial_least) + round_trip,
+  after(random_.between(redial_min, 2 * redial_min) + round_trip,
         {.kind = EventKind::message, .target = link.from.value, .item = item});
 }
 
@@ -176,7 +176,7 @@ Duration World::door_delay(RequestId id) {
   return (id.value & in_process_bit) != 0 ? least : random_.between(least, 10 * least);
 }
 
-void World::note(NodeId node, Level level, std::string_view fields) {
+void World::log_event(NodeId node, Level level, std::string_view fields) {
   witness(fields);
   mark_event(fields);
   if (notes_ != nullptr) {
@@ -201,12 +201,12 @@ void World::fail(std::string_view invariant, std::string detail) {
     return;
   }
   violation_ = Violation{.invariant = std::string{invariant}, .detail = std::move(detail)};
-  note({0}, Level::error,
-       wire::LogFields{}
-           .add("event", "invariant_broken")
-           .add("invariant", violation_->invariant)
-           .add("detail", violation_->detail)
-           .text());
+  log_event({0}, Level::error,
+            wire::LogFields{}
+                .add("event", "invariant_broken")
+                .add("invariant", violation_->invariant)
+                .add("detail", violation_->detail)
+                .text());
 }
 
 void World::witness(ByteView bytes) {

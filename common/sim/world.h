@@ -26,7 +26,7 @@
 #include "common/store/changes/subscriber_counts.h"
 
 namespace kv::host {
-class HostCore;
+class MainLoop;
 }  // namespace kv::host
 
 namespace kv::sim {
@@ -107,7 +107,7 @@ class World {
   void after(Duration delay, Event event);
   /// Adds an event of the scenario with a fixed rank: see EventQueue. A check() fails if its time
   /// has passed.
-  void plan(Duration at, Event event, std::uint64_t place);
+  void plan(Duration at, Event event, std::uint64_t rank);
   /// Removes the next event, and advances the time to it. Returns nothing if no event is due by
   /// `end`.
   std::optional<Event> next(Instant end);
@@ -128,7 +128,7 @@ class World {
            const std::optional<MemberChange>& change = std::nullopt);
 
   /// Writes a log line that is part of the fingerprint.
-  void note(NodeId node, Level level, std::string_view fields);
+  void log_event(NodeId node, Level level, std::string_view fields);
   /// Writes a log line that is not part of the fingerprint. Use it for lines that only runs with a
   /// log produce, because logging must not change the fingerprint.
   void trace(NodeId node, Level level, std::string_view fields);
@@ -164,15 +164,15 @@ class World {
   /// Stamp. The Redis clients of common/sim/dialects set a function that supplies a time.
   std::function<Stamp(NodeId, FeatureLevel, std::optional<std::uint64_t> store_ms)> stamp =
       [](auto&&...) { return Stamp{}; };
-  /// Receives the changes of a node's store, as HostDriver::publish() does. `is_first` is true for
-  /// the node's first call after each start.
+  /// Receives the changes of a node's store, as LoopEnvironment::publish() does. `is_first` is true
+  /// for the node's first call after each start.
   std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};
   std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
   /// Called when a process of the node begins, with its counts of the clients that subscribe to
   /// channels. Called with null when the process has ended.
-  std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> see_process = [](auto&&...) {};
-  /// Called like see_process, but with the process's host.
-  std::function<void(NodeId, const host::HostCore*)> see_host = [](auto&&...) {};
+  std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> on_process = [](auto&&...) {};
+  /// Called like on_process, but with the process's host.
+  std::function<void(NodeId, const host::MainLoop*)> on_host = [](auto&&...) {};
   /// For each request in flight that has no operation ID, the name that its client uses in the log.
   std::map<std::uint64_t, std::string> request_names;
   bool has_operator = false;  // an operator changes members and stops nodes, besides the faults

@@ -6,7 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/core/varint.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/wire/checksum.h"
 #include "common/wire/fields.h"
 #include "common/wire/fixed.h"
@@ -18,7 +18,7 @@ constexpr ByteView backup_magic = "QTBACKUP";
 constexpr std::size_t backup_preamble_bytes = backup_magic.size() + 4;
 constexpr std::size_t backup_frame_head_bytes = 5;  // kind, length
 
-enum class BackupKind : char { head = 'H', piece = 'P', end = 'E' };
+enum class BackupKind : char { head = 'H', chunk = 'P', end = 'E' };
 
 struct BackupFrame {
   BackupKind kind;
@@ -26,9 +26,9 @@ struct BackupFrame {
 };
 
 struct BackupEnd {
-  std::uint64_t pieces = 0;
+  std::uint64_t chunks = 0;
 
-  static void fields(auto& self, auto& visit) { visit("pieces", self.pieces); }
+  static void fields(auto& self, auto& visit) { visit("pieces", self.chunks); }
 };
 
 Bytes backup_frame(BackupKind kind, ByteView body, std::uint64_t& chain) {
@@ -121,7 +121,7 @@ class BackupCursor {
 };
 
 /// Reads the frames after the head. They must hold what that says.
-Result<> read_backup_pieces(BackupCursor& cursor, BackupSummary& summary, const OnPiece& on_piece) {
+Result<> read_backup_chunks(BackupCursor& cursor, BackupSummary& summary, const OnChunk& on_chunk) {
   const BackupMoment& moment = summary.head.moment;
   BackupMoment found{.time_ms = moment.time_ms, .revision = moment.revision};
   const auto count = [&found](ByteView key, ByteView /*value*/, Revision revision) {
@@ -129,25 +129,25 @@ Result<> read_backup_pieces(BackupCursor& cursor, BackupSummary& summary, const 
     found.items += parts_of(key).space == KeySpace::item ? 1 : 0;
     found.revision = std::max(found.revision, revision);
   };
-  const auto note_time = [&summary](ByteView state) {
+  const auto record_time = [&summary](ByteView state) {
     summary.last_write_ms = std::max(summary.last_write_ms, read_varint(state).value_or(0));
     return true;
   };
-  for (std::uint64_t pieces = 0;; ++pieces) {
+  for (std::uint64_t chunks = 0;; ++chunks) {
     const Result<BackupFrame> frame = cursor.next();
     if (!frame) {
       return frame.error();
     }
     if (frame->kind == BackupKind::end) {
       const std::optional<BackupEnd> end = decode<BackupEnd>(frame->body);
-      return end && end->pieces == pieces && found == moment
+      return end && end->chunks == chunks && found == moment
                  ? cursor.expect_no_more()
                  : cursor.damaged("ends a backup with other entries than its head names");
     }
-    if (frame->kind != BackupKind::piece || !read_snapshot_piece(frame->body, count, note_time)) {
+    if (frame->kind != BackupKind::chunk || !read_snapshot_chunk(frame->body, count, record_time)) {
       return cursor.damaged("is not a chunk of a store");
     }
-    on_piece(frame->body);
+    on_chunk(frame->body);
   }
 }
 
@@ -160,16 +160,16 @@ Bytes BackupWriter::head(const BackupHead& head) {
   return preamble + backup_frame(BackupKind::head, encode(head), checksum_);
 }
 
-Bytes BackupWriter::piece(ByteView entries) {
-  ++pieces_;
-  return backup_frame(BackupKind::piece, entries, checksum_);
+Bytes BackupWriter::chunk(ByteView entries) {
+  ++chunks_;
+  return backup_frame(BackupKind::chunk, entries, checksum_);
 }
 
 Bytes BackupWriter::end() {
-  return backup_frame(BackupKind::end, encode(BackupEnd{pieces_}), checksum_);
+  return backup_frame(BackupKind::end, encode(BackupEnd{chunks_}), checksum_);
 }
 
-Result<BackupSummary> read_backup(const ReadBytes& read, const OnPiece& on_piece) {
+Result<BackupSummary> read_backup(const ReadBytes& read, const OnChunk& on_chunk) {
   BackupCursor cursor{read};
   if (const Result<> known = cursor.read_preamble(); !known) {
     return known.error();
@@ -188,7 +188,7 @@ Result<BackupSummary> read_backup(const ReadBytes& read, const OnPiece& on_piece
                  ": use a newer version of Quintet"};
   }
   BackupSummary summary{.head = *head};
-  if (const Result<> whole = read_backup_pieces(cursor, summary, on_piece); !whole) {
+  if (const Result<> whole = read_backup_chunks(cursor, summary, on_chunk); !whole) {
     return whole.error();
   }
   summary.bytes = cursor.offset();

@@ -1,6 +1,6 @@
 // The bytes of a backup file. docs/PROTOCOL.md describes them.
 //
-// A file is a preamble and frames: the head, pieces of the store, and the end. Each frame's
+// A file is a preamble and frames: the head, chunks of the store, and the end. Each frame's
 // checksum includes the one before. So a frame that is damaged, missing, out of order or from
 // another file is refused, and the last checksum identifies the whole file. Writer and reader hold
 // one frame at a time, and do no I/O.
@@ -44,17 +44,17 @@ struct BackupHead {
   }
 };
 
-/// Each call returns the next bytes of the file: head(), piece() for each piece, end().
+/// Each call returns the next bytes of the file: head(), chunk() for each chunk, end().
 class BackupWriter {
  public:
   Bytes head(const BackupHead& head);
-  /// A piece of the store's snapshot, up to backup_body_bytes_max long.
-  Bytes piece(ByteView entries);
+  /// A chunk of the store's snapshot, up to backup_body_bytes_max long.
+  Bytes chunk(ByteView entries);
   Bytes end();
 
  private:
   std::uint64_t checksum_ = 0;
-  std::uint64_t pieces_ = 0;
+  std::uint64_t chunks_ = 0;
 };
 
 /// What a whole file says.
@@ -70,8 +70,8 @@ struct BackupSummary {
 /// Returns up to `count` bytes from `offset` on: fewer only at the end of the file.
 using ReadBytes = std::function<Result<Bytes>(std::uint64_t offset, std::size_t count)>;
 
-/// Checks a whole file, with every entry, and passes on each valid piece. After an error don't use
+/// Checks a whole file, with every entry, and passes on each valid chunk. After an error don't use
 /// them. An error is worded to follow the file's name: "is cut off …".
-Result<BackupSummary> read_backup(const ReadBytes& read, const OnPiece& on_piece);
+Result<BackupSummary> read_backup(const ReadBytes& read, const OnChunk& on_chunk);
 
 }  // namespace kv::wire

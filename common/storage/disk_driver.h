@@ -54,7 +54,7 @@ class DiskDriver {
   virtual void wake(DiskJob job) = 0;
   /// Tells the host that records are durable, that Journal::space() has changed, or that a snapshot
   /// has advanced. `at_rest` is true if all records are durable, so the calling job is idle.
-  virtual void tell_progress(bool at_rest) = 0;
+  virtual void report_progress(bool at_rest) = 0;
   /// The disk has failed, so the replica must stop.
   virtual void fail(const std::string& why) = 0;
 };

@@ -219,7 +219,7 @@ DiskStep Journal::write() {
 }
 
 /// Takes as many records as fit into half the spare. A retry writes the same batch to the same
-/// place, because any other batch could leave blocks of the failed one behind it.
+/// position, because any other batch could leave blocks of the failed one behind it.
 DiskStep Journal::take_batch() {
   const DiskDriver::Guard guard{driver_};
   if (unsynced_.empty()) {
@@ -306,7 +306,7 @@ DiskStep Journal::sync() {
     check(bytes <= pending_bytes_);
     pending_bytes_ -= bytes;
     publish_position_locked();
-    usage_version_ += files_.bookmark(segment.next_place()) ? 1 : 0;
+    usage_version_ += files_.bookmark(segment.next_position()) ? 1 : 0;
     check(durable_ <= next_record_);  // only appended records become durable
     if (unsynced_.empty()) {
       written_.swap(taken_);
@@ -316,7 +316,7 @@ DiskStep Journal::sync() {
   if (unsynced_.empty()) {
     taken_.clear();
   }
-  driver_.tell_progress(at_rest);
+  driver_.report_progress(at_rest);
   return DiskStep::done;
 }
 
@@ -330,7 +330,7 @@ DiskStep Journal::after_failure(const Error& error) {
     is_new_error = std::exchange(no_write_, error.code) != error.code;
   }
   if (is_new_error) {
-    driver_.tell_progress(false);
+    driver_.report_progress(false);
   }
   return locked(records_end_) ? DiskStep::ended : DiskStep::retry;
 }

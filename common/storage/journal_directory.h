@@ -31,13 +31,13 @@ struct SegmentFile {
   wire::SegmentHeader header;
   std::uint64_t trimmed_bytes = 0;  // so much of its end takes no space
   /// Where some of its batches begin, in order. A reader can start at each of them.
-  std::vector<wire::JournalPlace> bookmarks{};
+  std::vector<wire::JournalPosition> bookmarks{};
 
   std::uint64_t file_bytes() const { return header.bytes - trimmed_bytes; }
-  /// Where in the file the batch at `place` begins. Only for the current format.
-  std::uint64_t offset_of(const wire::JournalPlace& place) const {
+  /// Where in the file the batch at `position` begins. Only for the current format.
+  std::uint64_t offset_of(const wire::JournalPosition& position) const {
     return wire::journal_unit_bytes +
-           (place.block - header.start.block) * wire::journal_block_bytes;
+           (position.block - header.start.block) * wire::journal_block_bytes;
   }
   /// A segment of an older format is read, but not continued or reused.
   bool has_current_format() const { return header.version == wire::SegmentHeader{}.version; }

@@ -45,10 +45,10 @@ Result<SegmentFile> read_header(const JournalDirectory& directory, const std::st
                      .trimmed_bytes = header->bytes - std::min(header->bytes, bytes)};
 }
 
-/// The last unit of a segment whose batches end at `place`.
-Bytes marker_at(const wire::JournalPlace& place) {
+/// The last unit of a segment whose batches end at `position`.
+Bytes marker_at(const wire::JournalPosition& position) {
   Bytes marker(wire::journal_unit_bytes, '\0');
-  wire::write_journal_turn(marker.data(), place);
+  wire::write_journal_turn(marker.data(), position);
   return marker;
 }
 
@@ -196,7 +196,7 @@ Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
   if (!open_ends) {
     return open_ends.error();
   }
-  if (const std::uint64_t end = open_ends->back().end.place.record; end < from) {
+  if (const std::uint64_t end = open_ends->back().end.position.record; end < from) {
     return Error{
         fmt::format("journal: {} ends at record {}, before the snapshot at record {}: its "
                     "end is lost; let this replica join again as a new member",
@@ -260,8 +260,8 @@ Result<JournalFiles::ReadSegment> JournalFiles::recover_segment(const SegmentFil
   std::uint64_t record = segment.header.start.record;
   std::optional<std::uint64_t> begin;  // of the batches that were passed on
   while (const auto body = reader.next()) {
-    if (record == reader.batch_place().record) {
-      bookmark(reader.batch_place());
+    if (record == reader.batch_position().record) {
+      bookmark(reader.batch_position());
     }
     if (record++ >= from) {
       begin = begin.value_or(reader.batch_offset());
@@ -275,10 +275,10 @@ Result<JournalFiles::ReadSegment> JournalFiles::recover_segment(const SegmentFil
   if (last && end.turns) {
     return damage(segment.path, end.offset, "is not the last segment, but those after it are gone");
   }
-  if (!last && next->header.start != end.place) {  // a torn end was dropped before `next` began
+  if (!last && next->header.start != end.position) {  // a torn end was dropped before `next` began
     return damage(next->path, 0,
                   fmt::format("does not follow the segment before it, which ends at record {}",
-                              end.place.record));
+                              end.position.record));
   }
   recovery.bytes += end.offset - begin.value_or(end.offset);
   const auto batch_bytes = static_cast<std::size_t>(last ? end.offset - end.last_batch : 0);
@@ -315,7 +315,7 @@ Result<> JournalFiles::repair(const std::vector<ReadSegment>& open_ends) {
       error = make_end_durable(*file, read);
       writer_.resume(read.segment, std::move(file), read.end);
     } else if (!error) {
-      error = mark_that_another_follows(directory_, *file, read.segment, read.end.place);
+      error = mark_that_another_follows(directory_, *file, read.segment, read.end.position);
     }
     if (error) {
       return journal_error("write", read.segment.path, error);
@@ -371,11 +371,11 @@ Result<> JournalFiles::read_segment(const SegmentFile& segment, Range range,
   if (const auto error = directory_.disk().open(segment.path, Disk::Open::read, file)) {
     return journal_error("read", segment.path, error);
   }
-  const std::vector<wire::JournalPlace>& bookmarks = segment.bookmarks;
+  const std::vector<wire::JournalPosition>& bookmarks = segment.bookmarks;
   Bytes content;
   for (std::size_t i = 0; i <= bookmarks.size(); ++i) {
     const bool is_last = i == bookmarks.size();
-    const wire::JournalPlace& start = i == 0 ? segment.header.start : bookmarks[i - 1];
+    const wire::JournalPosition& start = i == 0 ? segment.header.start : bookmarks[i - 1];
     const std::uint64_t until = is_last ? range.until : std::min(range.until, bookmarks[i].record);
     if (until <= std::max(range.from, start.record)) {
       continue;
@@ -409,7 +409,7 @@ Result<> JournalFiles::read_segment(const SegmentFile& segment, Range range,
 
 /// The header keeps its length, because a loss of power could wipe it during a write. So the file
 /// is shorter than its header says. Recovery accepts that only because it ends with the marker.
-Result<> JournalFiles::trim(const SegmentFile& segment, const wire::JournalPlace& end) const {
+Result<> JournalFiles::trim(const SegmentFile& segment, const wire::JournalPosition& end) const {
   std::unique_ptr<File> file;
   Bytes unit;
   auto error = directory_.disk().open(segment.path, Disk::Open::write, file);

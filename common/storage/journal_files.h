@@ -28,11 +28,11 @@ class JournalFiles {
  public:
   using OnRecord = std::function<void(ByteView)>;
 
-  static constexpr std::uint64_t segment_bytes_least = SegmentSizes::bytes_least;
+  static constexpr std::uint64_t segment_bytes_min = SegmentSizes::bytes_min;
 
   struct Options {
-    std::uint64_t id = 1;                               // for a new journal; draw it at random
-    std::uint64_t segment_bytes = segment_bytes_least;  // segments grow to this; whole units
+    std::uint64_t id = 1;                             // for a new journal; draw it at random
+    std::uint64_t segment_bytes = segment_bytes_min;  // segments grow to this; whole units
     /// The names, or prefixes of names, of files that exist only if there was a journal.
     std::vector<std::string> companions;
     /// The first record of a new journal. Unless it is 0, recovery also needs a snapshot.
@@ -66,13 +66,13 @@ class JournalFiles {
   /// of them may be freed meanwhile.
   Result<> read(const SegmentList& segments, Range range, const OnRecord& on_record) const;
 
-  /// A batch begins at `place`. Returns true if read() can start there from now on.
-  bool bookmark(const wire::JournalPlace& place) {
-    return segments_.bookmark(place, sizes_.bytes_max() / bookmarks_in_segment_max);
+  /// A batch begins at `position`. Returns true if read() can start there from now on.
+  bool bookmark(const wire::JournalPosition& position) {
+    return segments_.bookmark(position, sizes_.bytes_max() / bookmarks_in_segment_max);
   }
 
   /// Frees the space beyond SegmentFile::file_bytes(), if the batches end at `end` with a marker.
-  Result<> trim(const SegmentFile& segment, const wire::JournalPlace& end) const;
+  Result<> trim(const SegmentFile& segment, const wire::JournalPosition& end) const;
   std::uint64_t free_bytes() const {
     return std::min(directory_.disk().free_bytes(directory_.path()).value_or(unlimited_bytes),
                     unlimited_bytes);

@@ -13,7 +13,7 @@ constexpr std::uint32_t version = 2;
 constexpr std::size_t unit_blocks = journal_unit_bytes / journal_block_bytes;
 constexpr ByteView header_magic = "QTJOURN1";
 constexpr std::size_t block_head_bytes = 24;
-constexpr std::size_t block_room = journal_block_bytes - block_head_bytes;
+constexpr std::size_t block_data_bytes = journal_block_bytes - block_head_bytes;
 constexpr std::size_t batch_head_bytes = 24;
 constexpr std::size_t record_head_bytes = 4;
 /// The number of records in the marker of a following segment.
@@ -25,7 +25,8 @@ constexpr std::size_t round_up(std::size_t number, std::size_t unit) {
 
 /// In units of `unit` blocks.
 constexpr std::size_t blocks_for(std::size_t record_bytes, std::size_t unit) {
-  return round_up((batch_head_bytes + record_bytes + block_room - 1) / block_room, unit);
+  return round_up((batch_head_bytes + record_bytes + block_data_bytes - 1) / block_data_bytes,
+                  unit);
 }
 
 /// The longest batch: one record of maximum length, or many short ones.
@@ -46,15 +47,15 @@ std::uint64_t checksum_of_block(ByteView block) {
 }
 
 /// Writes the data areas of consecutive blocks.
-class RoomWriter {
+class BlockDataWriter {
  public:
-  explicit RoomWriter(char* blocks) : at_(blocks + block_head_bytes) {}
+  explicit BlockDataWriter(char* blocks) : at_(blocks + block_head_bytes) {}
 
   void write(ByteView bytes) {
     while (!bytes.empty()) {
       if (left_ == 0) {
         at_ += block_head_bytes;
-        left_ = block_room;
+        left_ = block_data_bytes;
       }
       const std::size_t count = std::min(left_, bytes.size());
       std::memcpy(at_, bytes.data(), count);
@@ -69,7 +70,7 @@ class RoomWriter {
 
  private:
   char* at_;
-  std::size_t left_ = block_room;
+  std::size_t left_ = block_data_bytes;
 };
 
 std::uint64_t seal_block(char* block, std::uint64_t number, std::uint64_t chain) {
@@ -80,7 +81,7 @@ std::uint64_t seal_block(char* block, std::uint64_t number, std::uint64_t chain)
   return sum;
 }
 
-void write_batch_head(RoomWriter& writer, std::uint32_t records, std::uint64_t first,
+void write_batch_head(BlockDataWriter& writer, std::uint32_t records, std::uint64_t first,
                       std::uint64_t record_bytes, std::uint32_t of_version = version) {
   char head[batch_head_bytes];
   put_fixed(head, of_version);
@@ -92,11 +93,12 @@ void write_batch_head(RoomWriter& writer, std::uint32_t records, std::uint64_t f
 
 /// Writes the headers of the blocks at `at`, after `writer` has finished. Returns the checksum of
 /// the last one.
-std::uint64_t seal(RoomWriter& writer, char* at, std::size_t blocks, const JournalPlace& place) {
+std::uint64_t seal(BlockDataWriter& writer, char* at, std::size_t blocks,
+                   const JournalPosition& position) {
   writer.fill_up(at + blocks * journal_block_bytes);
   std::uint64_t last = 0;
   for (std::size_t i = 0; i < blocks; ++i) {
-    last = seal_block(at + i * journal_block_bytes, place.block + i, place.chain);
+    last = seal_block(at + i * journal_block_bytes, position.block + i, position.chain);
   }
   return last;
 }
@@ -152,18 +154,19 @@ std::size_t journal_batch_bytes(std::span<const Bytes> records) {
   return blocks_for(bytes_of(records), unit_blocks) * journal_block_bytes;
 }
 
-void append_journal_batch(Bytes& out, JournalPlace& place, std::span<const Bytes> records) {
+void append_journal_batch(Bytes& out, JournalPosition& position, std::span<const Bytes> records) {
   const std::size_t begin = out.size();
   out.resize(begin + journal_batch_bytes(records));
-  write_journal_batch(out.data() + begin, place, records);
+  write_journal_batch(out.data() + begin, position, records);
 }
 
-void write_journal_batch(char* at, JournalPlace& place, std::span<const Bytes> records) {
+void write_journal_batch(char* at, JournalPosition& position, std::span<const Bytes> records) {
   const std::size_t record_bytes = bytes_of(records);
   const std::size_t blocks = blocks_for(record_bytes, unit_blocks);
   check(blocks <= batch_blocks_max);
-  RoomWriter writer{at};
-  write_batch_head(writer, static_cast<std::uint32_t>(records.size()), place.record, record_bytes);
+  BlockDataWriter writer{at};
+  write_batch_head(writer, static_cast<std::uint32_t>(records.size()), position.record,
+                   record_bytes);
   for (const Bytes& record : records) {
     check(record.size() <= record_bytes_max);
     char length[record_head_bytes];
@@ -171,21 +174,22 @@ void write_journal_batch(char* at, JournalPlace& place, std::span<const Bytes> r
     writer.write({length, sizeof length});
     writer.write(record);
   }
-  const std::uint64_t last = seal(writer, at, blocks, place);
-  place = {.record = place.record + records.size(), .block = place.block + blocks, .chain = last};
+  const std::uint64_t last = seal(writer, at, blocks, position);
+  position = {
+      .record = position.record + records.size(), .block = position.block + blocks, .chain = last};
 }
 
-void write_journal_turn(char* at, JournalPlace place) {
-  RoomWriter writer{at};
-  write_batch_head(writer, turns, place.record, 0);
-  seal(writer, at, unit_blocks, place);
+void write_journal_turn(char* at, JournalPosition position) {
+  BlockDataWriter writer{at};
+  write_batch_head(writer, turns, position.record, 0);
+  seal(writer, at, unit_blocks, position);
 }
 
-Bytes encode_journal_turn_of_version_1(JournalPlace place) {
+Bytes encode_journal_turn_of_version_1(JournalPosition position) {
   Bytes block(journal_block_bytes, '\0');
-  RoomWriter writer{block.data()};
-  write_batch_head(writer, turns, place.record, 0, 1);
-  seal(writer, block.data(), 1, place);
+  BlockDataWriter writer{block.data()};
+  write_batch_head(writer, turns, position.record, 0, 1);
+  seal(writer, block.data(), 1, position);
   return block;
 }
 
@@ -196,7 +200,7 @@ SegmentReader::SegmentReader(ByteView segment, Extent extent) : segment_(segment
     return;
   }
   header_ = *header;
-  place_ = header_->start;
+  position_ = header_->start;
   unit_ = header_->version == 1 ? 1 : unit_blocks;
   next_block_ = last_batch_ = unit_;
   const std::size_t unit_bytes = unit_ * journal_block_bytes;
@@ -249,7 +253,7 @@ bool SegmentReader::read_batch() {
   if (count == turns) {
     end_ = {.offset = first * journal_block_bytes,
             .last_batch = last_batch_ * journal_block_bytes,
-            .place = place_,
+            .position = position_,
             .turns = true};
     return false;
   }
@@ -259,11 +263,11 @@ bool SegmentReader::read_batch() {
   records_left_ = count;
   batch_at_ = batch_head_bytes;
   last_batch_ = first;
-  batch_place_ = place_;
+  batch_position_ = position_;
   next_block_ += blocks;
-  place_ = {.record = place_.record + count,
-            .block = place_.block + blocks,
-            .chain = get_fixed<std::uint64_t>(block_at(next_block_ - 1), 0)};
+  position_ = {.record = position_.record + count,
+               .block = position_.block + blocks,
+               .chain = get_fixed<std::uint64_t>(block_at(next_block_ - 1), 0)};
   return true;
 }
 
@@ -282,7 +286,7 @@ bool SegmentReader::check_records(std::size_t first) {
     left -= whole;
     at += whole;
   }
-  if (left != 0 || get_fixed<std::uint64_t>(batch_, 8) != place_.record) {
+  if (left != 0 || get_fixed<std::uint64_t>(batch_, 8) != position_.record) {
     finish_damaged(first * journal_block_bytes, "a batch does not follow the one before it");
     return false;
   }
@@ -294,14 +298,14 @@ std::size_t SegmentReader::blocks_of_batch_at(std::size_t block) {
   if (block * journal_block_bytes >= segment_.size() || classify(block) != Block::written) {
     return 0;
   }
-  const ByteView room = block_at(block).substr(block_head_bytes);
-  if (const auto written = get_fixed<std::uint32_t>(room, 0); written != header_->version) {
+  const ByteView block_data = block_at(block).substr(block_head_bytes);
+  if (const auto written = get_fixed<std::uint32_t>(block_data, 0); written != header_->version) {
     finish_damaged(block * journal_block_bytes, "a batch has format version " +
                                                     std::to_string(written) + ", its segment " +
                                                     std::to_string(header_->version));
     return 0;
   }
-  const auto record_bytes = get_fixed<std::uint64_t>(room, 16);
+  const auto record_bytes = get_fixed<std::uint64_t>(block_data, 16);
   if (record_bytes > segment_.size() - block * journal_block_bytes) {
     finish_damaged(block * journal_block_bytes, "a batch is longer than its segment");
     return 0;
@@ -314,13 +318,13 @@ bool SegmentReader::gather(std::size_t first, std::size_t count) {
   if (count > segment_.size() / journal_block_bytes - first) {
     return false;
   }
-  batch_.resize(count * block_room);
+  batch_.resize(count * block_data_bytes);
   for (std::size_t i = 0; i < count; ++i) {
     if (classify(first + i) != Block::written) {
       return false;
     }
-    std::memcpy(batch_.data() + i * block_room, block_at(first + i).data() + block_head_bytes,
-                block_room);
+    std::memcpy(batch_.data() + i * block_data_bytes, block_at(first + i).data() + block_head_bytes,
+                block_data_bytes);
   }
   return true;
 }
@@ -337,9 +341,9 @@ SegmentReader::Block SegmentReader::classify(std::size_t block) const {
     return Block::before;  // from before the segment was reused
   }
   if (number != header_->start.block + block - unit_) {
-    return Block::rotten;  // a valid block, but for another place
+    return Block::rotten;  // a valid block, but for another position
   }
-  return get_fixed<std::uint64_t>(bytes, 16) == place_.chain ? Block::written : Block::foreign;
+  return get_fixed<std::uint64_t>(bytes, 16) == position_.chain ? Block::written : Block::foreign;
 }
 
 ByteView SegmentReader::block_at(std::size_t block) const {
@@ -379,7 +383,7 @@ void SegmentReader::judge_rest(std::size_t tail, std::size_t told) {
           .offset = tail * journal_block_bytes,
           .torn_bytes = (torn_end - tail) * journal_block_bytes,
           .last_batch = last_batch_ * journal_block_bytes,
-          .place = place_,
+          .position = position_,
           .what = {}};
 }
 
@@ -389,7 +393,7 @@ void SegmentReader::finish_damaged(std::size_t offset, std::string what) {
           .offset = offset,
           .torn_bytes = 0,
           .last_batch = offset,
-          .place = place_,
+          .position = position_,
           .what = std::move(what)};
 }
 

@@ -60,19 +60,19 @@ inline constexpr std::size_t record_bytes_max = 16 * 1024 * 1024;
 inline constexpr std::size_t journal_batch_bytes_max = 4 * 1024 * 1024;
 
 /// Where the next batch goes, and what it must know about earlier ones.
-struct JournalPlace {
+struct JournalPosition {
   std::uint64_t record = 0;  // the next record's number
   std::uint64_t block = 0;   // the next block's number
   std::uint64_t chain = 0;   // checksum of the last block
 
-  bool operator==(const JournalPlace&) const = default;
+  bool operator==(const JournalPosition&) const = default;
 };
 
 struct SegmentHeader {
   /// The journal's ID, drawn when it was created: segments of two journals never mix.
   std::uint64_t journal = 0;
   std::uint64_t bytes = 0;  // length of the segment with its header
-  JournalPlace start;
+  JournalPosition start;
   std::uint32_t version = 2;  // 1: read it, but continue in a new segment
 
   bool operator==(const SegmentHeader&) const = default;
@@ -87,20 +87,20 @@ Result<SegmentHeader> decode_segment_header(ByteView block);
 /// The length of a batch with these records: whole units.
 std::size_t journal_batch_bytes(std::span<const Bytes> records);
 
-/// Appends the batch of `records` for `place`, and advances `place`. check(): each record has at
-/// most record_bytes_max bytes. A batch without records marks an orderly stop: it proves that
+/// Appends the batch of `records` for `position`, and advances `position`. check(): each record has
+/// at most record_bytes_max bytes. A batch without records marks an orderly stop: it proves that
 /// everything before it was acknowledged.
-void append_journal_batch(Bytes& out, JournalPlace& place, std::span<const Bytes> records);
+void append_journal_batch(Bytes& out, JournalPosition& position, std::span<const Bytes> records);
 
 /// The same into `at`, which has room for journal_batch_bytes(records). Every byte is written
 /// exactly once.
-void write_journal_batch(char* at, JournalPlace& place, std::span<const Bytes> records);
+void write_journal_batch(char* at, JournalPosition& position, std::span<const Bytes> records);
 
 /// Writes the unit that says that another segment follows. Call it only when that segment exists
 /// durably.
-void write_journal_turn(char* at, JournalPlace place);
+void write_journal_turn(char* at, JournalPosition position);
 /// The same for a segment of version 1: one block.
-Bytes encode_journal_turn_of_version_1(JournalPlace place);
+Bytes encode_journal_turn_of_version_1(JournalPosition position);
 
 enum class SegmentVerdict : std::uint8_t {
   whole,    // the last good batch is the last one that was written
@@ -113,7 +113,7 @@ struct SegmentEnd {
   std::uint64_t offset = 0;  // whole, torn: where the next batch goes; damaged: where the damage is
   std::uint64_t torn_bytes = 0;  // torn: how much to wipe from `offset` on
   std::uint64_t last_batch = 0;  // where the last good batch begins; `offset` if there is none
-  JournalPlace place;            // after the last good batch
+  JournalPosition position;      // after the last good batch
   bool turns = false;            // another segment follows
   std::string what;              // damaged: the reason, in one line
 };
@@ -138,7 +138,7 @@ class SegmentReader {
 
   /// The offset of the batch with the last returned record.
   std::size_t batch_offset() const { return last_batch_ * journal_block_bytes; }
-  const JournalPlace& batch_place() const { return batch_place_; }
+  const JournalPosition& batch_position() const { return batch_position_; }
 
   /// The verdict on the rest. Call it after next() returned nothing.
   const SegmentEnd& end() const;
@@ -160,8 +160,8 @@ class SegmentReader {
   std::size_t unit_ = 1;        // in blocks, like the numbers below
   std::size_t next_block_ = 0;  // position in the file
   std::size_t last_batch_ = 0;
-  JournalPlace place_;
-  JournalPlace batch_place_;
+  JournalPosition position_;
+  JournalPosition batch_position_;
   Bytes batch_;  // the current batch without the heads of its blocks
   std::size_t batch_at_ = 0;
   std::uint32_t records_left_ = 0;

@@ -122,7 +122,7 @@ DiskStep Journal::prepare_segments() {
   if (!done) {
     publish_spare(done.error());
   } else if (is_watched) {
-    driver_.tell_progress(false);
+    driver_.report_progress(false);
   }
   return done ? DiskStep::done : DiskStep::retry;
 }
@@ -220,7 +220,7 @@ Result<> Journal::free_segment() {
 /// If the trim fails, the end still counts as freed. The next measurement lowers the capacity by
 /// that amount.
 Result<> Journal::trim_segment() {
-  std::optional<std::pair<SegmentFile, wire::JournalPlace>> trimmed;
+  std::optional<std::pair<SegmentFile, wire::JournalPosition>> trimmed;
   {
     const DiskDriver::Guard guard{driver_};
     trimmed = files_.segments().trim_one();
@@ -286,7 +286,7 @@ void Journal::publish_spare(Result<Spare> spare) {
   if (awaited) {
     driver_.wake(DiskJob::records);
   }
-  driver_.tell_progress(false);
+  driver_.report_progress(false);
 }
 
 }  // namespace kv::storage

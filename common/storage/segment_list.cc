@@ -4,19 +4,19 @@
 
 namespace kv::storage {
 
-bool SegmentList::bookmark(const wire::JournalPlace& place, std::uint64_t distance_bytes) {
-  const auto segment = std::find_if(all_.rbegin(), all_.rend(), [&place](const SegmentFile& each) {
-    return each.header.start.block <= place.block;
-  });
+bool SegmentList::bookmark(const wire::JournalPosition& position, std::uint64_t distance_bytes) {
+  const auto segment = std::find_if(
+      all_.rbegin(), all_.rend(),
+      [&position](const SegmentFile& each) { return each.header.start.block <= position.block; });
   if (segment == all_.rend() || !segment->has_current_format()) {
     return false;
   }
-  std::vector<wire::JournalPlace>& bookmarks = segment->bookmarks;
-  const wire::JournalPlace& last = bookmarks.empty() ? segment->header.start : bookmarks.back();
-  if (segment->offset_of(place) < segment->offset_of(last) + distance_bytes) {
+  std::vector<wire::JournalPosition>& bookmarks = segment->bookmarks;
+  const wire::JournalPosition& last = bookmarks.empty() ? segment->header.start : bookmarks.back();
+  if (segment->offset_of(position) < segment->offset_of(last) + distance_bytes) {
     return false;
   }
-  bookmarks.push_back(place);
+  bookmarks.push_back(position);
   return true;
 }
 
@@ -47,7 +47,7 @@ std::uint64_t SegmentList::trimmable_bytes() const {
   return bytes;
 }
 
-std::optional<std::pair<SegmentFile, wire::JournalPlace>> SegmentList::trim_one() {
+std::optional<std::pair<SegmentFile, wire::JournalPosition>> SegmentList::trim_one() {
   std::size_t longest = 0;
   for (std::size_t i = 1; i < all_.size(); ++i) {
     longest = unused_bytes_of(i) > unused_bytes_of(longest) ? i : longest;

@@ -43,11 +43,11 @@ class SegmentList {
     return {first, all_.end()};
   }
 
-  /// A batch begins at `place`. Returns true if that is `distance_bytes` or more after the last
+  /// A batch begins at `position`. Returns true if that is `distance_bytes` or more after the last
   /// bookmark of its segment, and so has become one.
-  bool bookmark(const wire::JournalPlace& place, std::uint64_t distance_bytes);
+  bool bookmark(const wire::JournalPosition& position, std::uint64_t distance_bytes);
   /// Counts the longest unused end as cut off. Returns its segment, and where its batches end.
-  std::optional<std::pair<SegmentFile, wire::JournalPlace>> trim_one();
+  std::optional<std::pair<SegmentFile, wire::JournalPosition>> trim_one();
 
   std::uint64_t file_bytes() const { return file_bytes_; }
   /// The length of the files that take_before() would take.

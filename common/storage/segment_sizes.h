@@ -16,15 +16,15 @@ namespace kv::storage {
 class SegmentSizes {
  public:
   /// The shortest segment holds a header, a batch, and the marker at the end.
-  static constexpr std::uint64_t bytes_least = 3 * wire::journal_unit_bytes;
+  static constexpr std::uint64_t bytes_min = 3 * wire::journal_unit_bytes;
   /// With this default, the second segment holds the longest value, of 1 MiB.
   static constexpr std::uint64_t first_bytes_default = 320 * 1024;
   static constexpr std::uint64_t bytes_max_default = 32 * 1024 * 1024;
 
-  /// It raises both to bytes_least, and lowers `first_bytes` to `bytes_max`.
+  /// It raises both to bytes_min, and lowers `first_bytes` to `bytes_max`.
   SegmentSizes(std::uint64_t first_bytes, std::uint64_t bytes_max)
-      : bytes_max_(std::max(bytes_max, bytes_least)),
-        first_bytes_(std::clamp(first_bytes, bytes_least, bytes_max_)) {}
+      : bytes_max_(std::max(bytes_max, bytes_min)),
+        first_bytes_(std::clamp(first_bytes, bytes_min, bytes_max_)) {}
 
   std::uint64_t first_bytes() const { return first_bytes_; }
   std::uint64_t bytes_max() const { return bytes_max_; }

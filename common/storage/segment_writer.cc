@@ -28,14 +28,14 @@ SegmentWriter::SegmentWriter(JournalDirectory directory, std::uint64_t journal_i
                              std::uint64_t first_record)
     : directory_(std::move(directory)),
       journal_id_(journal_id),
-      place_{.record = first_record, .block = 1, .chain = journal_id} {}
+      position_{.record = first_record, .block = 1, .chain = journal_id} {}
 
 void SegmentWriter::resume(SegmentFile segment, std::unique_ptr<File> file,
                            const wire::SegmentEnd& end) {
   segment_ = std::move(segment);
   file_ = std::move(file);
   offset_ = end.offset;
-  place_ = end.place;
+  position_ = end.position;
 }
 
 /// The last unit is for the marker that another segment follows.
@@ -51,9 +51,9 @@ bool SegmentWriter::fits(std::span<const Bytes> batch) const {
 Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const Bytes> batch,
                                                  const std::function<void()>& on_sync) {
   const SegmentFile next{
-      .path = directory_.segment_path(place_.block),
+      .path = directory_.segment_path(position_.block),
       .header = {
-          .journal = journal_id_, .bytes = segment_bytes_for(spare, batch), .start = place_}};
+          .journal = journal_id_, .bytes = segment_bytes_for(spare, batch), .start = position_}};
   // A repeated call leaves the header alone: a loss of power could wipe it during the write.
   if (spare.path != next.path) {
     if (const auto named = name_segment(spare, next); !named) {
@@ -67,7 +67,7 @@ Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const B
   on_sync();
   const bool replaces = segment_.path == next.path;  // that one was empty, and too short or old
   if (const auto error = file_ && !replaces
-                             ? mark_that_another_follows(directory_, *file_, segment_, place_)
+                             ? mark_that_another_follows(directory_, *file_, segment_, position_)
                              : std::error_code{}) {
     return journal_error("write", segment_.path, error);
   }
@@ -102,9 +102,9 @@ Result<> SegmentWriter::name_segment(Spare& spare, const SegmentFile& next) {
 Result<> SegmentWriter::write(std::span<const Bytes> batch) {
   written_bytes_ = wire::journal_batch_bytes(batch);
   check(file_ && offset_ + written_bytes_ <= segment_.header.bytes);
-  place_after_written_ = place_;
+  position_after_written_ = position_;
   char* const encoded = buffer_for(written_bytes_);
-  wire::write_journal_batch(encoded, place_after_written_, batch);
+  wire::write_journal_batch(encoded, position_after_written_, batch);
   const ByteView bytes{encoded, written_bytes_};
   // Without a sync, the data should stay in the page cache.
   return journal_result(
@@ -118,7 +118,7 @@ Result<> SegmentWriter::sync() {
     return journal_error("write", segment_.path, error);
   }
   offset_ += std::exchange(written_bytes_, 0);
-  place_ = place_after_written_;
+  position_ = position_after_written_;
   return {};
 }
 
@@ -132,16 +132,17 @@ char* SegmentWriter::buffer_for(std::size_t bytes) {
 }
 
 std::error_code mark_that_another_follows(const JournalDirectory& directory, File& file,
-                                          const SegmentFile& segment, wire::JournalPlace place) {
+                                          const SegmentFile& segment,
+                                          wire::JournalPosition position) {
   Bytes marker(journal_unit_bytes, '\0');
   if (segment.has_current_format()) {
-    wire::write_journal_turn(marker.data(), place);
+    wire::write_journal_turn(marker.data(), position);
   } else {
-    marker = wire::encode_journal_turn_of_version_1(place);
+    marker = wire::encode_journal_turn_of_version_1(position);
   }
   // In both formats, the header is as long as the marker.
   const std::uint64_t end =
-      marker.size() + (place.block - segment.header.start.block) * wire::journal_block_bytes;
+      marker.size() + (position.block - segment.header.start.block) * wire::journal_block_bytes;
   if (end >= segment.header.bytes) {
     return {};
   }

@@ -48,8 +48,8 @@ class SegmentWriter {
   Result<> sync();
 
   /// All records below this number are synced.
-  std::uint64_t synced_records() const { return place_.record; }
-  const wire::JournalPlace& next_place() const { return place_; }
+  std::uint64_t synced_records() const { return position_.record; }
+  const wire::JournalPosition& next_position() const { return position_; }
   /// How much of the segment is synced, and how much is left for batches.
   std::uint64_t used_bytes() const { return offset_; }
   std::uint64_t bytes_left() const;
@@ -70,16 +70,17 @@ class SegmentWriter {
   SegmentFile segment_;
   std::unique_ptr<File> file_;
   std::uint64_t offset_ = 0;  // where the next batch goes
-  wire::JournalPlace place_;
+  wire::JournalPosition position_;
   std::size_t written_bytes_ = 0;  // the length of the batch that waits for its sync
-  wire::JournalPlace place_after_written_;
+  wire::JournalPosition position_after_written_;
   std::unique_ptr<char[], FreeAligned> buffer_;  // aligned, for direct writes
   std::size_t buffer_bytes_ = 0;
 };
 
-/// Durably marks the end of a segment whose batches end at `place`. If the disk is full or
+/// Durably marks the end of a segment whose batches end at `position`. If the disk is full or
 /// read-only, the next start does it. Releases 0.1 and 0.2 may have left no space for the marker.
 std::error_code mark_that_another_follows(const JournalDirectory& directory, File& file,
-                                          const SegmentFile& segment, wire::JournalPlace place);
+                                          const SegmentFile& segment,
+                                          wire::JournalPosition position);
 
 }  // namespace kv::storage

@@ -81,7 +81,7 @@ void SnapshotWriter::end_count() {
     const DiskDriver::Guard guard{driver_};
     bytes_done_.reset();
   }
-  driver_.tell_progress(false);
+  driver_.report_progress(false);
 }
 
 void SnapshotWriter::hurry(bool hurries) {
@@ -117,7 +117,7 @@ DiskStep SnapshotWriter::write() {
       outcome_ = std::move(done);
     }
   }
-  driver_.tell_progress(false);
+  driver_.report_progress(false);
   return DiskStep::done;
 }
 
@@ -170,7 +170,7 @@ Result<> SnapshotWriter::drop_spare_copy() {
 Result<std::uint64_t> SnapshotWriter::verify_needed_files() {
   const auto count = [this](ByteView chunk) {
     count_done(chunk);
-    driver_.tell_progress(false);
+    driver_.report_progress(false);
   };
   std::uint64_t from = 0;
   for (const SnapshotFiles::Kept& snapshot : std::vector{files_.kept()}) {

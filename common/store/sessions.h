@@ -94,10 +94,10 @@ class Sessions {
     std::uint64_t floor = 0;     // replies of lower sequences are forgotten
     std::vector<Saved> replies;  // by sequence
   };
-  using Place = std::list<Session>::iterator;
+  using SessionIterator = std::list<Session>::iterator;
   struct Table {
     std::list<Session> by_use;  // the session idle longest comes first
-    std::unordered_map<std::string_view, Place> by_name;
+    std::unordered_map<std::string_view, SessionIterator> by_name;
     std::size_t replies = 0;                       // of all sessions
     std::size_t name_bytes = 0;                    // of all sessions
     Store forgotten;                               // fingerprints of names

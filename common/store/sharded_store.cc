@@ -23,7 +23,7 @@ namespace {
 /// After so many bytes, the front door looks whether its client reads them.
 constexpr std::size_t answer_bytes_enough = 64 * 1024;
 /// A smaller store is in the processor's caches anyway.
-constexpr std::size_t prefetched_bytes_least = 512 * 1024;
+constexpr std::size_t prefetched_bytes_min = 512 * 1024;
 
 template <typename T>
 using Few = boost::container::static_vector<T, Shards::at_once_max>;
@@ -49,7 +49,7 @@ bool asks_for_totals(const Command& command) {
   if (info == nullptr || !rest.empty() || key.size() > key_bytes_max) {
     return std::nullopt;
   }
-  const auto [first, last, step] = commands::key_places(info->keys);
+  const auto [first, last, step] = commands::key_positions(info->keys);
   return first == 1 && (last == 1 || words == 2) ? std::optional{key} : std::nullopt;
 }
 
@@ -151,7 +151,7 @@ class ShardedStore::InOrder {
       home_.revision_ = std::max(home_.revision_, store->revision());
     }
     for (Store* store : stores_) {
-      store->see_revision(home_.revision_);
+      store->raise_revision_to(home_.revision_);
     }
   }
 
@@ -263,8 +263,7 @@ class ShardedStore::Locked final : public Items {
   }
 
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
-    if (scan.keys_most != 0 && scan.keys_most != Scan::every_key &&
-        scan.which != Scan::Which::due) {
+    if (scan.keys_max != 0 && scan.keys_max != Scan::every_key && scan.which != Scan::Which::due) {
       return list_page(scan, budget, listing);
     }
     for (Store* store : stores_) {
@@ -340,13 +339,13 @@ class ShardedStore::Locked final : public Items {
  private:
   using Stores = boost::container::static_vector<Store*, shards_max>;
 
-  /// Goes from shard to shard until the page is full. A place is a shard's number, then the place
-  /// in its store.
+  /// Goes from shard to shard until the page is full. A position is a shard's number, then the
+  /// position in its store.
   void list_page(Scan scan, commands::Budget& budget, Listing& listing) {
     // Such a scan has no count for the next shard. So all keys of a further shard must fit.
-    const bool is_matching = scan.keys_most == Scan::matching_keys;
-    const std::uint64_t first = scan.from >> scan_place_bits;
-    const std::uint64_t keys_max = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+    const bool is_matching = scan.keys_max == Scan::matching_keys;
+    const std::uint64_t first = scan.from >> scan_position_bits;
+    const std::uint64_t keys_max = std::min<std::uint64_t>(scan.keys_max, scan_keys_max);
     for (std::uint64_t number = first; number < stores_.size(); ++number, scan.from = 0) {
       Store& store = *stores_[number];
       const std::uint64_t keys_left = keys_max - std::min(keys_max, listing.page_size.keys);
@@ -356,13 +355,13 @@ class ShardedStore::Locked final : public Items {
       if (number != first &&
           (keys_left < (is_matching ? store.entries() : 1) ||
            listing.keys.size() >= scan_page_bytes_max || listing.page_size.has_enough_values())) {
-        listing.next = number << scan_place_bits;
+        listing.next = number << scan_position_bits;
         return;
       }
-      scan.keys_most = is_matching ? scan.keys_most : keys_left;
+      scan.keys_max = is_matching ? scan.keys_max : keys_left;
       store.list(scan, budget, listing);
       if (listing.next != 0) {
-        listing.next |= number << scan_place_bits;
+        listing.next |= number << scan_position_bits;
         return;
       }
     }
@@ -635,7 +634,7 @@ void ShardedStore::prefetch_pages(std::size_t number, ByteView requests) QUINTET
 
 /// Judges the size of the whole store by one of its shards.
 bool ShardedStore::is_worth_prefetching(const Store& shard) const {
-  return shard.table().subtable_bytes() * shards_.size() >= prefetched_bytes_least;
+  return shard.table().subtable_bytes() * shards_.size() >= prefetched_bytes_min;
 }
 
 void ShardedStore::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
@@ -688,7 +687,7 @@ void ShardedStore::switch_publishing(ChangeFeed& feed) {
   } else if (feed_ != nullptr && feed.try_pause()) {
     feed_ = nullptr;
     for (Store* store : locked.stores()) {
-      store->see_revision(revision_);  // so each later change is after all positions so far
+      store->raise_revision_to(revision_);  // so each later change is after all positions so far
       store->record_in(nullptr);
     }
   }

@@ -19,7 +19,7 @@ namespace {
 // little-endian), seeded with the checksum of the chunk before.
 constexpr char snapshot_version = 1;
 constexpr std::size_t chunk_body_bytes_max =
-    snapshot_piece_bytes_max - fixed_bytes - varint_bytes_max - 2;
+    snapshot_chunk_bytes_max - fixed_bytes - varint_bytes_max - 2;
 
 void begin_replies(Reply& reply) {
   reply.status = Status::ok;
@@ -142,17 +142,17 @@ std::uint64_t StateMachine::snapshot_bytes() const {
   return frames_bytes + sessions_.encoded_bytes() + store_.snapshot_bytes();
 }
 
-void StateMachine::begin_snapshot(std::size_t place) {
-  Progress& out = out_[place];
+void StateMachine::begin_snapshot(std::size_t handle) {
+  Progress& out = out_[handle];
   out = {.part = Part::head, .items = store_.entries()};
   sessions_.encode_to(out.sessions);
-  store_.begin_snapshot(place);
+  store_.begin_snapshot(handle);
   // The head is encoded now, because the state may change.
   out.head = head_of(applied_, checksum_, time_, out.items, out.sessions.size());
 }
 
-Bytes StateMachine::next_snapshot_piece(std::size_t place) {
-  Progress& out = out_[place];
+Bytes StateMachine::next_snapshot_piece(std::size_t handle) {
+  Progress& out = out_[handle];
   switch (out.part) {
     case Part::head:
       out.part = Part::sessions;
@@ -168,7 +168,7 @@ Bytes StateMachine::next_snapshot_piece(std::size_t place) {
     }
     case Part::items: {
       Bytes items;
-      if (store_.next_snapshot_piece(items, chunk_body_bytes_max, place)) {
+      if (store_.next_snapshot_piece(items, chunk_body_bytes_max, handle)) {
         return sealed(out, Part::items, items);
       }
       out.part = Part::end;
@@ -182,13 +182,13 @@ Bytes StateMachine::next_snapshot_piece(std::size_t place) {
   return {};
 }
 
-void StateMachine::end_snapshot(std::size_t place) {
-  store_.end_snapshot(place);
-  free_bytes(out_[place].sessions);
-  out_[place] = {};
+void StateMachine::end_snapshot(std::size_t handle) {
+  store_.end_snapshot(handle);
+  free_bytes(out_[handle].sessions);
+  out_[handle] = {};
 }
 
-void StateMachine::write_first_snapshot(const RestoredState& state, const OnPiece& on_chunk) {
+void StateMachine::write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) {
   Progress out;
   Sessions{SessionBounds{}}.encode_to(out.sessions);
   on_chunk(sealed(out, Part::head, head_of(0, 0, LogTime{}, state.entries, out.sessions.size())));
@@ -199,7 +199,7 @@ void StateMachine::write_first_snapshot(const RestoredState& state, const OnPiec
 
 Bytes StateMachine::sealed(Progress& out, Part part, ByteView body) {
   Bytes chunk;
-  chunk.reserve(body.size() + snapshot_piece_bytes_max - chunk_body_bytes_max);
+  chunk.reserve(body.size() + snapshot_chunk_bytes_max - chunk_body_bytes_max);
   chunk.push_back(snapshot_version);
   chunk.push_back(static_cast<char>(part));
   write_varint(chunk, out.number++);
@@ -259,7 +259,7 @@ bool StateMachine::restore_body(Part part, ByteView body) {
       return in_.sessions.size() < in_.sessions_done ||
              (in_.sessions.size() == in_.sessions_done && sessions_.decode(in_.sessions));
     case Part::items:
-      return store_.restore_piece(body);
+      return store_.restore_chunk(body);
     case Part::end:
       return body.empty() && in_.sessions.size() == in_.sessions_done &&
              store_.entries() == in_.items;

@@ -98,17 +98,17 @@ class StateMachine {
   const Sessions& sessions() const { return sessions_; }
   const Store& store() const { return store_; }
 
-  /// Freezes a snapshot of the state. An older snapshot in `place` (see Store) is dropped. Copies
-  /// the sessions at once. An item is copied only if it changes before its chunk is taken.
-  void begin_snapshot(std::size_t place = 0);
-  /// The next chunk: about snapshot_piece_bytes_max, or one item if that is longer. Empty after the
+  /// Freezes a snapshot of the state. An older snapshot with this `handle` (see Store) is dropped.
+  /// Copies the sessions at once. An item is copied only if it changes before its chunk is taken.
+  void begin_snapshot(std::size_t handle = 0);
+  /// The next chunk: about snapshot_chunk_bytes_max, or one item if that is longer. Empty after the
   /// last chunk. Changes are allowed in between.
-  Bytes next_snapshot_piece(std::size_t place = 0);
+  Bytes next_snapshot_piece(std::size_t handle = 0);
   /// Drops the rest of the snapshot.
-  void end_snapshot(std::size_t place);
+  void end_snapshot(std::size_t handle);
 
   /// Passes on the chunks of a snapshot that has this store, and no sessions.
-  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_chunk);
+  static void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk);
 
   enum class Restored : std::uint8_t { more, done, damaged };
   /// Takes the chunks in order. The first one replaces the current state. Don't use the state

@@ -157,7 +157,7 @@ void Store::commit(const Changes& changes, const Observer& observer) {
   time_ms_ = std::max(time_ms_, changes.now_ms);
   // In phase 3, the store that planned these changes has entered the epoch for all.
   awaits_epoch_ = awaits_epoch_ && changes.revision <= revision_;
-  see_revision(changes.revision);
+  raise_revision_to(changes.revision);
   if (changes.erases_expired) {
     erase_expired(changes);
   }
@@ -305,8 +305,8 @@ void Store::remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Rev
 [[gnu::always_inline]] inline void Store::digest(const HashedKey& key,
                                                  std::optional<ByteView> value, Revision revision) {
   if (digest_) {
-    const std::uint64_t place = hash_step(key.hash, revision);
-    *digest_ += value ? hash_of(*value, place) : place;
+    const std::uint64_t seed = hash_step(key.hash, revision);
+    *digest_ += value ? hash_of(*value, seed) : seed;
   }
 }
 

@@ -129,7 +129,7 @@ class Store : public Items {
   /// Call it only where all replicas commit in the same order.
   void sweep_after(const Changes& changes) { sweep(swept_for_a_write * changes.writes.size()); }
   /// Later revisions will be higher than this one.
-  void see_revision(Revision revision) {
+  void raise_revision_to(Revision revision) {
     revision_ = std::max(revision_, revision);
     if (revision_ > revision_due_) [[unlikely]] {
       await_revision();
@@ -142,7 +142,7 @@ class Store : public Items {
   // For phase 3, where each replica plans changes, and others overtake them.
 
   /// Some replica has planned a change with this revision. It may have entered the epoch for all.
-  void see_planned(Revision revision);
+  void on_planned_revision(Revision revision);
   /// Returns an absent key's revision. Erasures of other keys don't raise it until it is thawed.
   /// The key's next change does that too.
   Revision freeze_revision(ByteView key);
@@ -150,7 +150,7 @@ class Store : public Items {
   std::size_t frozen_revisions() const { return erasures_.frozen(); }
 
   /// Appends what has changed since the last call. It records changes from the first call on, and
-  /// again from the first one after clear() or restore_piece().
+  /// again from the first one after clear() or restore_chunk().
   void take_changes(std::vector<ChangeBatch>& out, ChangeOrder order = ChangeOrder::of_all_keys);
   /// Stores that share one history call this instead of take_changes().
   void record_in(std::shared_ptr<ChangeRecorder> recorder) { recorder_ = std::move(recorder); }
@@ -211,27 +211,27 @@ class Store : public Items {
   /// The work of all reads so far, in the same units. It is not part of the state either.
   std::uint64_t read_work() const { return read_work_; }
 
-  /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
-  /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
-  /// These four functions throw std::invalid_argument for any other place.
+  /// Freezes a snapshot of all items. Each of snapshots_open_max handles can have one, so that none
+  /// waits for another. The last handle is BackupSource's. An older snapshot with this `handle` is
+  /// dropped. These four functions throw std::invalid_argument for any other handle.
   ///
   /// Freezing costs nothing. The first change to an entry that is in no chunk yet copies that entry
   /// (a long value is shared, not copied). New keys cost nothing. The next chunks take the copies
   /// first, and free them. So copies pile up only while entries change faster than chunks are
   /// taken.
-  void begin_snapshot(std::size_t place = 0);
+  void begin_snapshot(std::size_t handle = 0);
   /// Replaces `out` with the next items: about `bytes_max` bytes of whole items, or one longer
   /// item. A call visits a limited number of subtables, so a chunk may be short or even
   /// empty. False when the snapshot is complete.
-  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place = 0) {
-    return table_.next_snapshot_piece(out, bytes_max, place);
+  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t handle = 0) {
+    return table_.next_snapshot_piece(out, bytes_max, handle);
   }
-  void end_snapshot(std::size_t place = 0) { table_.end_snapshot(place); }
-  bool snapshot_open(std::size_t place = 0) const { return table_.snapshot_open(place); }
+  void end_snapshot(std::size_t handle = 0) { table_.end_snapshot(handle); }
+  bool snapshot_open(std::size_t handle = 0) const { return table_.snapshot_open(handle); }
 
   /// Adds the items of a snapshot chunk. False if the chunk is damaged; some of its items may have
   /// been added.
-  bool restore_piece(ByteView piece);
+  bool restore_chunk(ByteView chunk);
 
  private:
   /// No request waits that long. So an older stamp probably comes from a replica that had not yet
@@ -242,7 +242,8 @@ class Store : public Items {
   static constexpr std::size_t swept_at_once_max = 1024;
   static constexpr std::uint64_t work_of_a_write = 200;  // and one unit for 8 bytes of its value
   static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
-  /// What an entry counts besides its key and value, and what its place in the expiry index counts.
+  /// What an entry counts besides its key and value, and what its record in the expiry index
+  /// counts.
   static constexpr std::uint64_t entry_overhead_bytes = 32;
   static constexpr std::uint64_t expiry_bytes = 64;
 
@@ -287,7 +288,7 @@ class Store : public Items {
   /// A local store has begin_at() instead.
   bool lacks_epoch(const Stamp& stamp) const {
     return awaits_epoch_ ||
-           (revision_ < epoch_least && stamp.feature_level > first_feature_level && !clock_);
+           (revision_ < epoch_min && stamp.feature_level > first_feature_level && !clock_);
   }
   void jump_to(Revision epoch);
   void await_revision();

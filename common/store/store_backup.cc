@@ -3,13 +3,13 @@
 #include "common/core/varint.h"
 #include "common/kv/replica.h"
 #include "common/store/backup/backup_source.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/store.h"
 
 namespace kv {
 namespace {
 
-Bytes with_ends_in_utc(ByteView piece, StoreTime time) {
+Bytes with_ends_in_utc(ByteView chunk, StoreTime time) {
   Bytes out;
   const auto add_entry = [&](ByteView key, ByteView value, Revision revision) {
     out += '\0';
@@ -22,7 +22,7 @@ Bytes with_ends_in_utc(ByteView piece, StoreTime time) {
     item.ends_ms = std::max<std::uint64_t>(time.to_utc(item.ends_ms), 1);  // 0 would be never
     write_string(out, stored(item));
   };
-  check(read_snapshot_piece(piece, add_entry, [&out](ByteView state) {
+  check(read_snapshot_chunk(chunk, add_entry, [&out](ByteView state) {
     append_store_state(out, state);
     return true;
   }));
@@ -48,7 +48,7 @@ Reply BackupSource::serve(Store& store, const Command& command) {
                 "or waited too long for the next call"};
   }
   if (step.number == latest_.number + 1 && !is_complete_) {
-    is_complete_ = !store.next_snapshot_piece(entries_, snapshot_piece_bytes_max, place);
+    is_complete_ = !store.next_snapshot_piece(entries_, snapshot_chunk_bytes_max, snapshot_handle);
     if (ahead_ms_ != 0) {
       entries_ = with_ends_in_utc(entries_, {moment_.time_ms + ahead_ms_, ahead_ms_});
     }
@@ -58,7 +58,7 @@ Reply BackupSource::serve(Store& store, const Command& command) {
   if (step.number != latest_.number) {
     return {.status = Status::bad_request, .why = "a backup's pieces must be taken in order"};
   }
-  return latest_piece();
+  return latest_chunk();
 }
 
 Reply BackupSource::begin(Store& store, std::uint64_t id, StoreTime time) {
@@ -69,7 +69,7 @@ Reply BackupSource::begin(Store& store, std::uint64_t id, StoreTime time) {
   if (latest_.id != 0 && !is_complete_ && !is_idle_for(backup_yields_after_ms, now_ms)) {
     return {.status = Status::unavailable, .why = "another backup is running at this replica"};
   }
-  store.begin_snapshot(place);
+  store.begin_snapshot(snapshot_handle);
   *this = {};
   latest_.id = id;
   latest_ms_ = now_ms;
@@ -78,10 +78,10 @@ Reply BackupSource::begin(Store& store, std::uint64_t id, StoreTime time) {
              .revision = store.basis().revision,
              .items = store.size(),
              .entries = store.entries()};
-  return latest_piece();
+  return latest_chunk();
 }
 
-Reply BackupSource::latest_piece() const {
+Reply BackupSource::latest_chunk() const {
   Reply reply;
   auto write = [&reply](const char* /*name*/, std::uint64_t field) {
     write_varint(reply.value, field);
@@ -94,7 +94,7 @@ Reply BackupSource::latest_piece() const {
 
 void BackupSource::drop_if_idle(Store& store, std::uint64_t now_ms) {
   if (latest_.id != 0 && now_ms > Stamp::time_unknown && is_idle_for(backup_idle_ms_max, now_ms)) {
-    store.end_snapshot(place);
+    store.end_snapshot(snapshot_handle);
     free_bytes(entries_);
     *this = {};
   }

@@ -70,7 +70,7 @@ void Store::commit_request(const RequestChanges& request) {
   }
   const Changing changing{*this};
   time_ms_ = std::max(time_ms_, request.now_ms);
-  see_revision(request.revision);
+  raise_revision_to(request.revision);
   for (const auto& change : request.writes) {
     const HashedKey key = table_.hashed(change->key);
     if (change->content.exists) {
@@ -86,7 +86,7 @@ void Store::commit_edit(const RequestChanges& request) {
   const PendingWrite& change = *request.writes.front();
   const Changing changing{*this};
   time_ms_ = std::max(time_ms_, request.now_ms);
-  see_revision(request.revision);
+  raise_revision_to(request.revision);
   ++early_writes_;
   const ByteView value =
       edit(table_.hashed(change.key), change.content.bytes, *request.splice, request.revision);

@@ -14,9 +14,9 @@ namespace {
 
 /// Prefetching reads requests and hashes keys twice. That pays only if the store is larger than the
 /// second-level cache.
-constexpr std::size_t far_bytes_least = 1024 * 1024;
+constexpr std::size_t far_bytes_min = 1024 * 1024;
 /// A hash or a set with fewer pages stays in that cache while a pipeline uses it.
-constexpr std::uint32_t far_pages_least = 256;
+constexpr std::uint32_t far_pages_min = 256;
 constexpr std::size_t expected_requests_max = 64;
 
 using ExpectedKeys = boost::container::static_vector<HashedKey, expected_requests_max>;
@@ -34,7 +34,7 @@ bool take_key(ByteView& requests, Request& request, ByteView& key) {
 }  // namespace
 
 void Store::prefetch(std::span<const ByteView> keys) {
-  if (table_.subtable_bytes() < far_bytes_least) {
+  if (table_.subtable_bytes() < far_bytes_min) {
     return;
   }
   boost::container::static_vector<HashedKey, prefetched_keys_max> hashed;
@@ -47,7 +47,7 @@ void Store::prefetch(std::span<const ByteView> keys) {
 /// Stops at a repeated key. If the first key is repeated, its pages are prefetched instead.
 [[gnu::flatten]] void Store::expect_requests(ByteView requests) const {
   if (ByteView rest = requests, first;
-      table_.subtable_bytes() < far_bytes_least || !take_string(rest, first) || rest.empty()) {
+      table_.subtable_bytes() < far_bytes_min || !take_string(rest, first) || rest.empty()) {
     return;
   }
   ExpectedKeys keys;
@@ -73,7 +73,7 @@ void Store::prefetch(std::span<const ByteView> keys) {
     return;
   }
   const Item item = item_of(get(owner).value_or(""));
-  if (item.pages < far_pages_least || item.kind == ItemKind::sorted_set) {
+  if (item.pages < far_pages_min || item.kind == ItemKind::sorted_set) {
     return;
   }
   Bytes page_keys;  // one after another; they have equal sizes

@@ -7,7 +7,7 @@ namespace kv {
 
 bool Store::enter_epoch(const Stamp& stamp) {
   if (lacks_epoch(stamp) && stamp.now_ms > Stamp::time_unknown) {
-    const Revision least = stamp.feature_level > first_feature_level ? epoch_least : 0;
+    const Revision least = stamp.feature_level > first_feature_level ? epoch_min : 0;
     jump_to(std::max(epoch_at(StoreTime{stamp.now_ms, stamp.ahead_ms}.utc_ms()), least));
   }
   return !lacks_epoch(stamp);
@@ -16,7 +16,7 @@ bool Store::enter_epoch(const Stamp& stamp) {
 void Store::jump_to(Revision epoch) {
   skipped_ = {.from = revision_, .to = epoch};
   awaits_epoch_ = false;
-  see_revision(epoch);
+  raise_revision_to(epoch);
 }
 
 void Store::begin_at(const LocalEpoch& epoch) {
@@ -32,12 +32,12 @@ void Store::await_revision() {
   revision_due_ = await_due_(revision_);
 }
 
-void Store::see_planned(Revision revision) {
-  if (awaits_epoch_ ? revision > revision_ : revision_ < epoch_least && revision >= epoch_least) {
+void Store::on_planned_revision(Revision revision) {
+  if (awaits_epoch_ ? revision > revision_ : revision_ < epoch_min && revision >= epoch_min) {
     jump_to(revision);
   }
   skipped_.leave_out(revision);
-  see_revision(revision);
+  raise_revision_to(revision);
 }
 
 Revision Store::freeze_revision(ByteView key) {

@@ -9,7 +9,7 @@
 // 2. apply_unstamped(): a command without a stamp, in a store without a clock. The journals of
 //    0.2.0 have such commands, and must give the same results.
 // 3. apply_plain(): Verb::put without an expiry, flags or a wish for its revision, in a store with
-//    room. It can't fail, so it needs no plan.
+//    free memory. It can't fail, so it needs no plan.
 // 4. apply_in_place(): Redis's SET without options, or a counter, where route 5 would apply. It
 //    needs no Workspace.
 // 5. commit_request(): a request of a program takes effect as it ends, from the Workspace's own
@@ -18,7 +18,7 @@
 //    long string ends in edit() instead of write(), and leaves the other bytes where they are.
 // 6. commit(): all other changes of a command or a script, together, after execute() has planned
 //    them. Phase 3 always takes this route, because the replicas vote between plan and commit.
-// 7. restore_piece(): an entry of a snapshot. It keeps its revision, and no watcher hears of it.
+// 7. restore_chunk(): an entry of a snapshot. It keeps its revision, and no watcher hears of it.
 #include <algorithm>
 #include <utility>
 

@@ -14,12 +14,12 @@ namespace {
 /// To look at an entry; see Budget::spend().
 constexpr std::size_t work_of_an_entry = 4;
 /// To hash and sort one, or to find one by its hash.
-constexpr std::size_t work_of_a_place = 16;
-/// From a hash to its place in a scan.
-constexpr unsigned place_shift = 64 - scan_place_bits;
+constexpr std::size_t work_of_hashing = 16;
+/// From a hash to its position in a scan.
+constexpr unsigned position_shift = 64 - scan_position_bits;
 
-/// A page of Scan::matching_keys passes so many places, unless they have too many entries.
-constexpr std::uint64_t matching_places_min = (scan_place_mask + 1) / 256;
+/// A page of Scan::matching_keys passes so many positions, unless they have too many entries.
+constexpr std::uint64_t matching_positions_min = (scan_position_mask + 1) / 256;
 constexpr std::size_t matching_entries_max = 1 << 20;
 
 /// The key that the scan shows for this entry; nothing if it shows none.
@@ -33,12 +33,12 @@ std::optional<ByteView> shown_key(const Scan& scan, ByteView key, ByteView store
   return is_any ? key : parts.name;
 }
 
-/// Entries in the order of their places. Sorting plain numbers is several times faster than sorting
-/// the entries, so each number holds a place and the entry's index.
-class PlacedEntries {
+/// Entries in the order of their positions. Sorting plain numbers is several times faster than
+/// sorting the entries, so each number holds a position and the entry's index.
+class OrderedEntries {
  public:
   struct Entry {
-    std::uint64_t place;
+    std::uint64_t position;
     ByteView key;
     ByteView stored;
   };
@@ -46,18 +46,18 @@ class PlacedEntries {
   void clear() { entries_.clear(); }
   void add(const Entry& entry) { entries_.push_back(entry); }
   /// Calls `visit` for each entry, and returns false as soon as `visit` does. Entries with the same
-  /// place come in the order of their keys.
+  /// position come in the order of their keys.
   bool visit_while(const auto& visit) {
     check(entries_.size() <= index_mask);
     order_.resize(entries_.size());
     for (std::size_t i = 0; i < entries_.size(); ++i) {
-      order_[i] = entries_[i].place << place_shift | i;
+      order_[i] = entries_[i].position << position_shift | i;
     }
     boost::sort::pdqsort_branchless(order_.begin(), order_.end());
-    const auto place_of = [](std::uint64_t number) { return number >> place_shift; };
-    if (std::ranges::adjacent_find(order_, {}, place_of) != order_.end()) [[unlikely]] {
+    const auto position_in = [](std::uint64_t number) { return number >> position_shift; };
+    if (std::ranges::adjacent_find(order_, {}, position_in) != order_.end()) [[unlikely]] {
       std::ranges::sort(order_, {}, [this](std::uint64_t number) {
-        return std::pair{entry_of(number).place, entry_of(number).key};
+        return std::pair{entry_of(number).position, entry_of(number).key};
       });
     }
     return std::ranges::all_of(order_,
@@ -65,7 +65,7 @@ class PlacedEntries {
   }
 
  private:
-  static constexpr std::uint64_t index_mask = (std::uint64_t{1} << place_shift) - 1;
+  static constexpr std::uint64_t index_mask = (std::uint64_t{1} << position_shift) - 1;
 
   const Entry& entry_of(std::uint64_t number) const { return entries_[number & index_mask]; }
 
@@ -90,12 +90,12 @@ Store::Spaces Store::spaces_for(FeatureLevel level, const Scan& scan) const {
 void Store::list_at(FeatureLevel level, const Scan& scan, commands::Budget& budget,
                     Listing& listing) const {
   const Spaces spaces = spaces_for(level, scan);
-  if (scan.keys_most == 0) {
+  if (scan.keys_max == 0) {
     listing.items += count_items(spaces, scan, budget);
   }
   if (scan.which == Scan::Which::due) {
     list_expired(scan, listing.keys);
-  } else if (scan.keys_most == Scan::every_key) {
+  } else if (scan.keys_max == Scan::every_key) {
     list_all(spaces, scan, budget, listing.keys);
   } else {
     list_page(spaces, scan, budget, listing);
@@ -111,7 +111,7 @@ std::uint64_t Store::count_items(const Spaces& spaces, const Scan& scan,
   }
   for (const unsigned space : spaces) {
     expiry_.of(space).visit_while([&](const ExpiryIndex::End& end) {
-      if (end.ms > scan.now_ms || !budget.spend(work_of_a_place)) {
+      if (end.ms > scan.now_ms || !budget.spend(work_of_hashing)) {
         return false;
       }
       items -= end.is_item && (is_any || space == scan.database) ? 1 : 0;
@@ -127,7 +127,7 @@ void Store::list_expired(const Scan& scan, Bytes& page) const {
   for (unsigned space = 0; space < key_spaces; ++space) {
     const std::size_t before = due.size();
     expiry_.of(space).visit_while([&](const ExpiryIndex::End& end) {
-      if (end.ms > until_ms || due.size() - before == scan.keys_most) {
+      if (end.ms > until_ms || due.size() - before == scan.keys_max) {
         return false;
       }
       due.push_back(end);
@@ -135,7 +135,7 @@ void Store::list_expired(const Scan& scan, Bytes& page) const {
     });
   }
   std::ranges::sort(due);
-  for (std::size_t i = 0; i < due.size() && i < scan.keys_most && page.size() < scan_page_bytes_max;
+  for (std::size_t i = 0; i < due.size() && i < scan.keys_max && page.size() < scan_page_bytes_max;
        ++i) {
     write_string(page, key_of(due[i]));
   }
@@ -167,31 +167,32 @@ std::uint64_t Store::scan(const Scan& scan, Bytes& page) const {
 }
 
 std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, std::uint64_t next) {
-  const bool is_paged = scan.keys_most != 0 && scan.keys_most != Scan::every_key;
-  return {EntryTable::address_of(scan.database, is_paged ? scan.from << place_shift : 0),
-          EntryTable::address_of(scan.database, (next << place_shift) - 1)};
+  const bool is_paged = scan.keys_max != 0 && scan.keys_max != Scan::every_key;
+  return {EntryTable::address_of(scan.database, is_paged ? scan.from << position_shift : 0),
+          EntryTable::address_of(scan.database, (next << position_shift) - 1)};
 }
 
 /// Nothing here may depend on how the entries are divided into subtables, which differs between
-/// replicas. Entries with the same place are in the same page.
+/// replicas. Entries with the same position are in the same page.
 ///
-/// Each step sorts the entries of a range of places, which ends with the narrowest subtable. The
+/// Each step sorts the entries of a range of positions, which ends with the narrowest subtable. The
 /// first range may end earlier, where the page will very likely be full.
 void Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
                       Listing& listing) const {
   Bytes& page = listing.keys;
-  std::uint64_t keys_left = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
-  const bool is_matching = scan.keys_most == Scan::matching_keys;
-  const std::uint64_t far = is_matching ? (scan.from & scan_place_mask) + matching_places_min : 0;
+  std::uint64_t keys_left = std::min<std::uint64_t>(scan.keys_max, scan_keys_max);
+  const bool is_matching = scan.keys_max == Scan::matching_keys;
+  const std::uint64_t far =
+      is_matching ? (scan.from & scan_position_mask) + matching_positions_min : 0;
   std::size_t seen = 0;
-  std::uint64_t last_place = UINT64_MAX;
+  std::uint64_t last_position = UINT64_MAX;
   listing.next = 0;
-  const auto add_to_page = [&](const PlacedEntries::Entry& entry) {
+  const auto add_to_page = [&](const OrderedEntries::Entry& entry) {
     const bool is_full = keys_left == 0 || page.size() >= scan_page_bytes_max ||
                          listing.page_size.has_enough_values() ||
-                         seen >= (entry.place < far ? matching_entries_max : scan_entries_max);
-    if (std::exchange(last_place, entry.place) != entry.place && is_full) {
-      listing.next = entry.place;
+                         seen >= (entry.position < far ? matching_entries_max : scan_entries_max);
+    if (std::exchange(last_position, entry.position) != entry.position && is_full) {
+      listing.next = entry.position;
       return false;
     }
     ++seen;
@@ -210,20 +211,22 @@ void Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& 
   for (const unsigned space : spaces) {
     entries += entries_of_space_[space];
   }
-  std::uint64_t width = (scan_place_mask / entries + 1) * (2 * keys_left + 8);
-  PlacedEntries found;
-  for (std::uint64_t from = scan.from & scan_place_mask;
-       from <= scan_place_mask && scan.keys_most > 0;) {
-    std::uint64_t end = std::min(from + std::exchange(width, scan_place_mask), scan_place_mask) + 1;
+  std::uint64_t width = (scan_position_mask / entries + 1) * (2 * keys_left + 8);
+  OrderedEntries found;
+  for (std::uint64_t from = scan.from & scan_position_mask;
+       from <= scan_position_mask && scan.keys_max > 0;) {
+    std::uint64_t end =
+        std::min(from + std::exchange(width, scan_position_mask), scan_position_mask) + 1;
     for (const unsigned space : spaces) {
-      end = std::min(end, (table_.last_hash_near(space, from << place_shift) >> place_shift) + 1);
+      end = std::min(end,
+                     (table_.last_hash_near(space, from << position_shift) >> position_shift) + 1);
     }
     found.clear();
     for (const unsigned space : spaces) {
-      table_.visit_near(space, from << place_shift, [&](ByteView key, ByteView stored) {
-        const std::uint64_t place = table_.hashed(key).hash >> place_shift;
-        if (place >= from && place < end) {
-          found.add({place, key, stored});
+      table_.visit_near(space, from << position_shift, [&](ByteView key, ByteView stored) {
+        const std::uint64_t position = table_.hashed(key).hash >> position_shift;
+        if (position >= from && position < end) {
+          found.add({position, key, stored});
         }
         return true;
       });
@@ -233,7 +236,7 @@ void Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& 
     }
     from = end;
   }
-  budget.spend(work_of_a_place * (seen + subtable_items_max));
+  budget.spend(work_of_hashing * (seen + subtable_items_max));
 }
 
 }  // namespace kv

@@ -3,14 +3,14 @@
 #include <utility>
 
 #include "common/core/varint.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/store.h"
 
 namespace kv {
 namespace {
 
 Bytes state_of(const SkippedRevisions& skipped) {
-  Bytes state(3, '\0');  // time, revision, and the place of the first erasure
+  Bytes state(3, '\0');  // time, revision, and the position of the first erasure
   write_varint(state, skipped.from);
   write_varint(state, 1);
   write_varint(state, skipped.to);
@@ -46,7 +46,7 @@ std::uint64_t Store::snapshot_bytes() const {
          erasures_.raised_cells() * revision_bytes;
 }
 
-void Store::begin_snapshot(std::size_t place) {
+void Store::begin_snapshot(std::size_t handle) {
   Bytes head;
   if (skipped_.from < skipped_.to) {
     append_store_state(head, state_of(skipped_));
@@ -61,14 +61,14 @@ void Store::begin_snapshot(std::size_t place) {
   if (awaits_epoch_) {
     append_store_state(head, {});
   }
-  table_.begin_snapshot(place, std::move(head));
+  table_.begin_snapshot(handle, std::move(head));
 }
 
-bool Store::restore_piece(ByteView piece) {
+bool Store::restore_chunk(ByteView chunk) {
   recorder_.reset();
   lose_views();
-  return read_snapshot_piece(
-      piece,
+  return read_snapshot_chunk(
+      chunk,
       [this](ByteView key, ByteView value, Revision revision) {
         write(table_.hashed(key), value, revision);
         work_ = 0;
@@ -92,7 +92,7 @@ bool Store::restore_state(ByteView state) {
     return skipped.has_value();
   }
   time_ms_ = *time_ms;
-  see_revision(*revision);
+  raise_revision_to(*revision);
   return erasures_.decode(state);
 }
 

@@ -53,8 +53,8 @@ class FieldWriter {
   }
 
  private:
-  /// After a long string, the output has this much free room. Otherwise the next field would make
-  /// it grow, which copies the string again.
+  /// After a long string, the output has this much spare capacity. Otherwise the next field would
+  /// make it grow, which copies the string again.
   static constexpr std::size_t later_fields_bytes = 64;
   static constexpr std::size_t long_string_bytes = 1024;
 

@@ -9,20 +9,20 @@
 
 namespace kv::wire {
 
-ByteView TextDecoder::decode(ByteView piece) {
-  if (encoding_ == Encoding::unknown && !piece.empty()) {
+ByteView TextDecoder::decode(ByteView chunk) {
+  if (encoding_ == Encoding::unknown && !chunk.empty()) {
     encoding_ = Encoding::utf8;
-    if (piece.starts_with("\xff\xfe") || piece.starts_with("\xfe\xff")) {
-      encoding_ = piece[0] == '\xff' ? Encoding::utf16_little : Encoding::utf16_big;
-      piece.remove_prefix(2);
-    } else if (piece.starts_with("\xef\xbb\xbf")) {
-      piece.remove_prefix(3);
+    if (chunk.starts_with("\xff\xfe") || chunk.starts_with("\xfe\xff")) {
+      encoding_ = chunk[0] == '\xff' ? Encoding::utf16_little : Encoding::utf16_big;
+      chunk.remove_prefix(2);
+    } else if (chunk.starts_with("\xef\xbb\xbf")) {
+      chunk.remove_prefix(3);
     }
   }
   if (encoding_ == Encoding::utf8) {
-    return piece;
+    return chunk;
   }
-  undecoded_ += piece;
+  undecoded_ += chunk;
   const std::size_t high = encoding_ == Encoding::utf16_little ? 1 : 0;
   std::u16string units(undecoded_.size() / 2, 0);
   for (std::size_t i = 0; i < units.size(); ++i) {

@@ -8,14 +8,14 @@
 
 namespace kv::wire {
 
-/// Decodes a file piece by piece. The first piece must have the first three bytes of the file,
+/// Decodes a file chunk by chunk. The first chunk must have the first three bytes of the file,
 /// because they show the encoding.
 class TextDecoder {
  public:
-  /// Returns `piece` as UTF-8 without a byte-order mark. The result points into `piece` or into
+  /// Returns `chunk` as UTF-8 without a byte-order mark. The result points into `chunk` or into
   /// this object, and is valid until the next call. Half a UTF-16 character waits for the next
-  /// piece.
-  ByteView decode(ByteView piece);
+  /// chunk.
+  ByteView decode(ByteView chunk);
 
  private:
   enum class Encoding : std::uint8_t { unknown, utf8, utf16_little, utf16_big };

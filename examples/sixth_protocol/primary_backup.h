@@ -76,12 +76,12 @@ class PrimaryBackup final : public Replica {
   }
 
   bool begin_snapshot() override {
-    image_ = {log_.begin(), log_.end()};
+    snapshot_ = {log_.begin(), log_.end()};
     return true;
   }
   Bytes next_snapshot_piece() override {
-    Bytes chunk = image_.empty() ? Bytes{} : std::move(image_.front());
-    image_.erase(image_.begin(), image_.begin() + (image_.empty() ? 0 : 1));
+    Bytes chunk = snapshot_.empty() ? Bytes{} : std::move(snapshot_.front());
+    snapshot_.erase(snapshot_.begin(), snapshot_.begin() + (snapshot_.empty() ? 0 : 1));
     return chunk;
   }
 
@@ -136,7 +136,7 @@ class PrimaryBackup final : public Replica {
   std::uint64_t had_ = 0;  // places that the backup has acknowledged
   std::deque<Waiting> waiting_;
   Instant resend_at_ = never;
-  std::deque<Bytes> image_;
+  std::deque<Bytes> snapshot_;
 };
 
 }  // namespace kv::example

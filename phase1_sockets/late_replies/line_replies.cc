@@ -5,7 +5,7 @@ namespace kv::sockets {
 
 void LineConnection::submit_and_wait(std::uint64_t number, const Command& command) {
   if (quiet()) {
-    conversation_.queue().see_order(context_.service.order());
+    conversation_.queue().set_order(context_.service.order());
   }
   context_.service.gather(command, [this, number](const Reply& reply) { on_reply(number, reply); });
 }
@@ -55,9 +55,9 @@ void LineConnection::on_output_space(std::size_t bytes) {
 
 /// The first request's answer always fits, so that every connection makes progress.
 void LineConnection::submit_again(std::uint64_t number, Command& command,
-                                  AnswerQueue::Place place) {
+                                  AnswerQueue::Position position) {
   context_.counters.reads_put_off.add();
-  if (place == AnswerQueue::Place::front) {
+  if (position == AnswerQueue::Position::front) {
     context_.service.gather(command, [this, number](const Reply& reply) {
       on_late_reply(number, reply, ReplySpace::reserved);
     });

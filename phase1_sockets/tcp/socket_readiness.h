@@ -19,22 +19,22 @@ class SocketReadiness {
   /// call after the recv() that got the input can find the reset.
   bool may_hide_reset() const { return input_ == Input::emptied; }
 
-  void note_event(short what) {
+  void on_event(short what) {
     input_ = (what & (EV_READ | EV_CLOSED)) != 0 ? Input::readable : input_;
     fin_ = (what & EV_CLOSED) != 0 && fin_ == Fin::none ? Fin::announced : fin_;
     is_writable_ = is_writable_ || (what & EV_WRITE) != 0;
   }
   /// A recv() that does not fill the buffer has emptied the socket. If an event has announced the
   /// FIN, we read on until we find it.
-  void note_received(bool filled_buffer) {
+  void on_received(bool filled_buffer) {
     input_ = filled_buffer || fin_ != Fin::none ? Input::readable : Input::emptied;
   }
-  void note_empty() { input_ = Input::empty; }
-  void note_fin_received() {
+  void on_empty() { input_ = Input::empty; }
+  void on_fin_received() {
     input_ = Input::empty;
     fin_ = Fin::received;
   }
-  void note_sent(bool took_all) {
+  void on_sent(bool took_all) {
     input_ = may_hide_reset() ? Input::empty : input_;
     is_writable_ = took_all;
   }

@@ -87,7 +87,7 @@ void ClientCore::append_request(Instant now, const OutgoingCall& call, std::uint
        .flags = call.idempotent ? static_cast<std::uint8_t>(flags | frame_idempotent) : flags,
        .method = call.method,
        .metadata_bytes = static_cast<std::uint16_t>(call.metadata.size()),
-       .patience_us = timeout_us(now, call.deadline),
+       .timeout_us = timeout_us(now, call.deadline),
        .id = id});
   if (!call.metadata.empty()) {
     output_.append(call.metadata);

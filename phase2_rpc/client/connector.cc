@@ -58,7 +58,7 @@ void Connector::connect() {
   }
   const std::size_t rounds = failed_dials_ / options_.servers.size();
   hello_deadline_ =
-      now + bounded(options_.connect_patience) * (1 << std::min(rounds, doublings_max));
+      now + bounded(options_.connect_timeout) * (1 << std::min(rounds, doublings_max));
   current_ = std::make_shared<ClientConnection>(stub_.shared_from_this(), loop_, runner_);
   // The connection keeps the stub alive, and the stub owns this connector.
   const auto on_dialed = [this, connection = current_](Result<Dialer::Connected> dialed) {

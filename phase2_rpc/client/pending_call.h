@@ -54,7 +54,7 @@ struct PendingCall {
   }
 
   /// Notes that a server with this memory may have executed the call. The first such server counts.
-  void note_doubt(const Bytes& memory) {
+  void record_doubt(const Bytes& memory) {
     if (!std::exchange(in_doubt, true)) {
       server_memory = memory;
     }

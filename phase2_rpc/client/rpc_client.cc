@@ -163,7 +163,7 @@ bool ClientStub::try_retry(std::unique_ptr<PendingCall>& call, const CallResult&
   ++retried_;
   if (result.executed == Executed::maybe) {
     ++retried_in_doubt_;
-    call->note_doubt(server_memory);
+    call->record_doubt(server_memory);
   }
   call->retry_at = now + call->back_off.next(random_);
   waiting_.add(std::move(call));

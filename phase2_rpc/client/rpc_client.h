@@ -78,7 +78,7 @@ class RpcClient {
     ClientCore::Options core;
     /// The timeout for each server's hello. It doubles with each failed round of the list. A single
     /// server without TLS gets calls before its hello, and may take its time.
-    Duration connect_patience = std::chrono::milliseconds{800};
+    Duration connect_timeout = std::chrono::milliseconds{800};
     BackOff::Options back_off;
     host::TlsFiles tls;
     std::string secret;  // of the cluster, if this client belongs to a replica

@@ -116,7 +116,7 @@ client::CallResult RpcTransport::perform(const Command& command, Duration timeou
   client::CallResult result = outcome_of(command.verb, ended);
   if (result.outcome == Outcome::answered) {
     if (client_.counts().retried_in_doubt > retried_before) {
-      client::note_sent_twice(command.verb, result);
+      client::mark_sent_twice(command.verb, result);
     }
     return result;
   }
@@ -148,7 +148,7 @@ CallResult RpcTransport::await(Request request, Duration timeout, Duration start
         (now >= begin + client::signal_grace && client::is_signalled(stop_))) {
       client_.cancel(number);
     } else if (now >= notice.due()) {
-      notice.tell(events_, advice());
+      notice.report(events_, advice());
     }
     const Instant wake = std::min(
         {notice.due(), now + signal_check_interval, now < start_deadline ? start_deadline : never});

@@ -280,7 +280,7 @@ class Dispatcher {
   /// Throws std::invalid_argument unless the method was added.
   void watch_arriving(std::uint16_t id, OnArriving on_arriving);
   /// Returns false if that method has no OnArriving.
-  bool tell_arriving(const Caller& caller, std::uint16_t method, ByteView body) const;
+  bool report_arriving(const Caller& caller, std::uint16_t method, ByteView body) const;
 
   /// Either may be empty. A call that runs already meets only `after`.
   void intercept(Before before, After after);

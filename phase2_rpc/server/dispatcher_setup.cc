@@ -64,7 +64,7 @@ void Dispatcher::watch_arriving(std::uint16_t id, OnArriving on_arriving) {
   entry->on_arriving = std::make_shared<const OnArriving>(std::move(on_arriving));
 }
 
-bool Dispatcher::tell_arriving(const Caller& caller, std::uint16_t method, ByteView body) const {
+bool Dispatcher::report_arriving(const Caller& caller, std::uint16_t method, ByteView body) const {
   std::shared_ptr<const OnArriving> on_arriving;
   if (const Entry* const entry = core_->entry_of(method)) {
     const MutexLock lock{core_->mutex_};

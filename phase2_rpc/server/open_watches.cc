@@ -88,11 +88,11 @@ bool OpenWatches::take_work(std::vector<std::uint64_t>& due) {
 }
 
 void OpenWatches::poll(std::uint64_t number) {
-  const auto place = open_.find(number);
-  if (place == open_.end()) {
+  const auto entry = open_.find(number);
+  if (entry == open_.end()) {
     return;
   }
-  Open& open = place->second;
+  Open& open = entry->second;
   if (!open.watch) {
     open.watch = std::make_unique<Watch>(service_, std::move(open.request),
                                          [this, number] { wake(number); });
@@ -112,7 +112,7 @@ void OpenWatches::poll(std::uint64_t number) {
   if (reply) {
     open.done(*reply);
     deadlines_.erase({open.until, number});
-    open_.erase(place);
+    open_.erase(entry);
     const MutexLock lock{mutex_};
     --count_;
   }

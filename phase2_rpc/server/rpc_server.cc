@@ -235,13 +235,13 @@ void RpcServer::Impl::accept_waiting(Listener& listener) {
 
 /// Most likely there are no descriptors left. An immediate retry would only use processor time.
 void RpcServer::Impl::accept_later(Listener& listener, const std::string& why) {
-  note_accept_failure(why);
+  log_accept_failure(why);
   listener.retry_timer.expires_after(accept_retry_interval);
   listener.retry_timer.async_wait(
       [this, &listener](boost::system::error_code) { accept(listener); });
 }
 
-void RpcServer::Impl::note_accept_failure(const std::string& why) const {
+void RpcServer::Impl::log_accept_failure(const std::string& why) const {
   notice(Level::warn, wire::LogFields{}.add("event", "accept_failed").add("why", why).text());
 }
 
@@ -303,7 +303,7 @@ void RpcServer::Impl::adopt(LoopContext& context, host::Descriptor descriptor, c
   tcp::socket socket{context.loop};
   socket.assign(protocol, descriptor.number(), error);
   if (error) {
-    note_accept_failure(error.message());
+    log_accept_failure(error.message());
     count_closed();
     return;
   }

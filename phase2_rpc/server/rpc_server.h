@@ -47,9 +47,9 @@ class RpcServer {
     /// If so much output waits for a client, the server stops reading from it …
     std::size_t output_bytes_max = 4 * 1024 * 1024;
     /// … and closes the connection when the client has read nothing within this timeout.
-    Duration write_patience = std::chrono::seconds{30};
+    Duration write_timeout = std::chrono::seconds{30};
     /// The timeout from the accept to the end of the client's hello, with TLS.
-    Duration hello_patience = std::chrono::seconds{10};
+    Duration hello_timeout = std::chrono::seconds{10};
     ServerCore::Options core;  // if `memory` has no name, it is valid for this process only
     host::TlsFiles tls;
     bool insecure = false;  // allows other machines without TLS

@@ -53,8 +53,8 @@ struct RpcServer::Impl : std::enable_shared_from_this<Impl> {
                  .dispatcher = server.dispatcher,
                  .tls = server.tls.get(),
                  .output_bytes_max = server.options.output_bytes_max,
-                 .write_patience = server.options.write_patience,
-                 .hello_patience = server.options.hello_patience,
+                 .write_timeout = server.options.write_timeout,
+                 .hello_timeout = server.options.hello_timeout,
                  .refused = server.refused,
                  .calls_refused = server.calls_refused,
                  .bytes_in = server.bytes_in,
@@ -94,7 +94,7 @@ struct RpcServer::Impl : std::enable_shared_from_this<Impl> {
   void accept(Listener& listener);
   void accept_waiting(Listener& listener);
   void accept_later(Listener& listener, const std::string& why);
-  void note_accept_failure(const std::string& why) const;
+  void log_accept_failure(const std::string& why) const;
   void take(host::Descriptor descriptor, const tcp& protocol);
   void adopt(LoopContext& context, host::Descriptor descriptor, const tcp& protocol,
              bool for_peers);

@@ -86,11 +86,11 @@ void ServerConnection::on_cancel(CallId id) {
 }
 
 bool ServerConnection::on_arriving(std::uint16_t method, ByteView body) {
-  return context_.dispatcher.tell_arriving(caller(), method, body);
+  return context_.dispatcher.report_arriving(caller(), method, body);
 }
 
 /// A replica must be heard while it receives a long message in the answer to its poll.
-bool ServerConnection::may_go_on() const {
+bool ServerConnection::may_continue() const {
   const std::size_t bytes_max =
       core_.needs_auth() ? unauthenticated_output_bytes_max
                          : context_.output_bytes_max + (is_replica_ ? payload_bytes_max : 0);
@@ -118,7 +118,7 @@ void ServerConnection::read() {
   if (stage_ == Stage::closed || reading_ || input_ended_) {
     return;
   }
-  if (stage_ == Stage::serving && write_blocked_ && !may_go_on()) {
+  if (stage_ == Stage::serving && write_blocked_ && !may_continue()) {
     return;  // reading resumes when the socket is writable
   }
   reading_ = true;
@@ -144,7 +144,7 @@ void ServerConnection::on_read(error_code error, std::size_t count) {
   }
   if (error == asio::error::operation_aborted) {  // by shrink()
     reading_ = false;
-    input_ = std::vector<char>(input_bytes_least);
+    input_ = std::vector<char>(input_bytes_min);
     read();
     return;
   }
@@ -212,7 +212,7 @@ void ServerConnection::feed_core(Instant now, ByteView bytes) {
 void ServerConnection::resume_input() {
   if (stage_ != Stage::serving || !core_.holds_back()) {
     read();
-  } else if (may_go_on() && !std::exchange(resume_posted_, true)) {
+  } else if (may_continue() && !std::exchange(resume_posted_, true)) {
     asio::post(context_.loop, [this, self = shared_from_this()] {
       schedule(host::run_now(), [this](Instant start) {
         resume_posted_ = false;
@@ -239,7 +239,7 @@ void ServerConnection::write() {
   }
   path_->set_output_bytes(core_.output_bytes() + stream_.held_bytes());
   path_->repeat_deferred();
-  if (stage_ != Stage::closed && path_->block(!may_go_on())) {
+  if (stage_ != Stage::closed && path_->block(!may_continue())) {
     write_soon();
   }
 }
@@ -296,7 +296,7 @@ void ServerConnection::tick(Instant now) {
     return;
   }
   check_output(now);
-  if (undelivered_ && now - progress_at_ >= context_.write_patience) {
+  if (undelivered_ && now - progress_at_ >= context_.write_timeout) {
     close(Error{"the client does not read its answers"});
   } else if (stage_ == Stage::serving) {
     check_client(now);
@@ -329,7 +329,7 @@ void ServerConnection::check_client(Instant now) {
   if (!core_.tick(now)) {
     close(core_.error());
   } else if (!(replicas_only_ ? is_replica_ : core_.greeted()) &&
-             now - opened_at_ >= context_.hello_patience) {
+             now - opened_at_ >= context_.hello_timeout) {
     close(Error{"the client did not say hello in time"});
   } else {
     shrink(now);
@@ -344,10 +344,10 @@ void ServerConnection::shrink(Instant now) {
     return;
   }
   shrunk_at_ = now;
-  if (std::exchange(last_read_bytes_, 0) < input_bytes_least && !core_.has_output()) {
+  if (std::exchange(last_read_bytes_, 0) < input_bytes_min && !core_.has_output()) {
     stream_.release_buffers();
     core_.release_buffers();
-    if (input_.size() > input_bytes_least) {
+    if (input_.size() > input_bytes_min) {
       error_code ignored;       // the next interval tries again
       socket_.cancel(ignored);  // the waiting read uses the buffer
     }
@@ -360,7 +360,7 @@ void ServerConnection::drain(Instant now) {
   if (!going_away_) {
     return;
   }
-  if (core_.calls_in_flight() > 0 || core_.holds_back() || !may_go_on()) {
+  if (core_.calls_in_flight() > 0 || core_.holds_back() || !may_continue()) {
     busy_at_ = quiet_since_ = now;
   } else if (undelivered_) {
     quiet_since_ = now;

@@ -33,7 +33,7 @@ namespace kv::rpc {
 namespace asio = boost::asio;
 using boost::asio::ip::tcp;
 
-inline constexpr std::size_t input_bytes_least = 2 * 1024;
+inline constexpr std::size_t input_bytes_min = 2 * 1024;
 inline constexpr std::size_t input_bytes_max = 64 * 1024;
 /// This limit replaces output_bytes_max until the client has proved the password.
 inline constexpr std::size_t unauthenticated_output_bytes_max = 16 * 1024;
@@ -59,8 +59,8 @@ struct ConnectionContext {
   Dispatcher& dispatcher;
   asio::ssl::context* tls;  // null without TLS
   std::size_t output_bytes_max;
-  Duration write_patience;
-  Duration hello_patience;
+  Duration write_timeout;
+  Duration hello_timeout;
   std::atomic<std::uint64_t>& refused;
   std::atomic<std::uint64_t>& calls_refused;
   std::atomic<std::uint64_t>& bytes_in;
@@ -108,7 +108,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   void on_call(const IncomingCall& call) override;
   void on_cancel(CallId id) override;
   bool on_arriving(std::uint16_t method, ByteView body) override;
-  bool may_go_on() const override;
+  bool may_continue() const override;
   void answer(CallId id, const CallResult& result);
   void answer_late(CallId id, const CallResult& result) override;
 
@@ -150,7 +150,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   const std::shared_ptr<AnswerGate::Path> path_;
   Closed closed_;
   // Grows with the input, so that an idle connection needs little memory.
-  std::vector<char> input_ = std::vector<char>(input_bytes_least);
+  std::vector<char> input_ = std::vector<char>(input_bytes_min);
   host::SendProgress progress_;
   const Instant opened_at_;
   std::optional<Error> error_;        // why it is finishing; nothing for an orderly end

@@ -38,7 +38,7 @@ bool ServerCore::feed(Instant now, ByteView bytes) {
   }
   const bool framed = stream_.feed(
       bytes, [&](const Frame& frame) { on_frame(now, frame); },
-      [&] { return !error_ && calls_.may_go_on(); });
+      [&] { return !error_ && calls_.may_continue(); });
   if (!framed && !error_) {
     error_ = stream_.error();
   }
@@ -147,7 +147,7 @@ bool ServerCore::is_within_limits(const FrameHeader& header) const {
 void ServerCore::on_request(Instant now, const Frame& frame) {
   const FrameHeader& header = frame.header;
   const bool one_way = (header.flags & frame_one_way) != 0;
-  if (!one_way && (header.id == 0 || header.id >= one_way_id_least)) {
+  if (!one_way && (header.id == 0 || header.id >= one_way_id_min)) {
     error_ = Error{"the client used a call ID that is 0 or reserved for one-way calls"};
     return;
   }
@@ -173,7 +173,7 @@ void ServerCore::on_request(Instant now, const Frame& frame) {
                   .body = frame.body,
                   .arrived = fed_at_,
                   .looked_at = now,
-                  .deadline = deadline_of(fed_at_, header.patience_us),
+                  .deadline = deadline_of(fed_at_, header.timeout_us),
                   .one_way = one_way,
                   .idempotent = (header.flags & frame_idempotent) != 0,
                   .trusted = trusted_,
@@ -196,7 +196,7 @@ void ServerCore::answer(CallId id, Code code, Executed executed, ByteView body) 
     bytes_in_flight_ -= found->second;
     waiting_.erase(found);
   }
-  if (id < one_way_id_least) {  // one-way calls get no answer
+  if (id < one_way_id_min) {  // one-way calls get no answer
     append_answer(id, code, executed, body);
   }
 }

@@ -59,14 +59,14 @@ class ServerCore {
     virtual bool on_arriving(std::uint16_t /*method*/, ByteView /*body*/) { return false; }
     /// Called before each frame is handled. If it returns false, this frame and the following ones
     /// wait in the core until feed() is called again.
-    virtual bool may_go_on() const { return true; }
+    virtual bool may_continue() const { return true; }
   };
 
   struct Options {
     std::size_t calls_in_flight_max = 16'384;
     std::size_t bytes_in_flight_max = 16 * 1024 * 1024;
     KeepAlive::Options keep_alive{.silence_max = std::chrono::seconds{60},
-                                  .ping_patience = std::chrono::seconds{15}};
+                                  .ping_timeout = std::chrono::seconds{15}};
     Bytes memory = {};  // its name, see feature_memory; empty: does not say
     Bytes nonce;        // 16 random bytes, new for each connection; empty: no caller is trusted
     /// Whether `proof` is right for our nonce. Called at most once.
@@ -86,7 +86,7 @@ class ServerCore {
   /// with the reason in error(). Then feed no more, and close the connection when the open calls
   /// are answered.
   bool feed(Instant now, ByteView bytes);
-  /// Whether frames wait for may_go_on(). Until then, nothing needs to be read from the client.
+  /// Whether frames wait for may_continue(). Until then, nothing needs to be read from the client.
   bool holds_back() const { return stream_.stopped(); }
   /// Pings a silent client. Returns false, with the reason in error(), if the client is dead.
   bool tick(Instant now);
@@ -125,7 +125,7 @@ class ServerCore {
 
  private:
   /// Clients use lower IDs. From here on, the core numbers one-way calls.
-  static constexpr CallId one_way_id_least = CallId{1} << 63;
+  static constexpr CallId one_way_id_min = CallId{1} << 63;
 
   void on_frame(Instant now, const Frame& frame);
   void report_arriving(Instant now);
@@ -145,7 +145,7 @@ class ServerCore {
   std::size_t bytes_in_flight_ = 0;
   std::uint64_t calls_refused_ = 0;
   CallId dispatching_ = 0;  // the call of the running on_call(), until it is answered
-  CallId next_one_way_ = one_way_id_least;
+  CallId next_one_way_ = one_way_id_min;
   KeepAlive keep_alive_;
   Instant fed_at_;       // when the held-back frames arrived
   Instant report_at_{};  // the earliest next on_arriving()

@@ -13,12 +13,12 @@ class KeepAlive {
  public:
   struct Options {
     Duration silence_max = std::chrono::seconds{10};
-    Duration ping_patience = std::chrono::seconds{5};  // the timeout after the ping
+    Duration ping_timeout = std::chrono::seconds{5};  // the timeout after the ping
   };
   enum class Verdict : std::uint8_t { alive, ping_now, dead };
 
   KeepAlive(const Options& options, Instant now)
-      : options_{bounded(options.silence_max), bounded(options.ping_patience)}, heard_at_(now) {}
+      : options_{bounded(options.silence_max), bounded(options.ping_timeout)}, heard_at_(now) {}
 
   void heard(Instant now) {
     heard_at_ = now;
@@ -38,7 +38,7 @@ class KeepAlive {
   }
 
   Instant wake_at() const {
-    return pinged_at_ ? *pinged_at_ + options_.ping_patience : heard_at_ + options_.silence_max;
+    return pinged_at_ ? *pinged_at_ + options_.ping_timeout : heard_at_ + options_.silence_max;
   }
 
  private:

@@ -16,7 +16,7 @@ class SnapshotReceiver {
  public:
   /// Whether `chunk` begins a new snapshot. A late chunk from the current sender does not.
   bool begins_another(const SnapshotChunk& chunk) const {
-    return chunk.place == 0 &&
+    return chunk.index == 0 &&
            (chunk.change.coordinator != change_.coordinator || change_ < chunk.change);
   }
   /// Calls `take(chunk)` for each chunk that is next. Returns false if the chunk belongs to no
@@ -31,9 +31,9 @@ class SnapshotReceiver {
     if (change_ != chunk.change) {
       return false;
     }
-    if (chunk.place >= taken_ && chunk.place - taken_ < SnapshotSender::chunks_in_flight_max &&
+    if (chunk.index >= taken_ && chunk.index - taken_ < SnapshotSender::chunks_in_flight_max &&
         !chunk.bytes.empty()) {
-      early_.try_emplace(chunk.place, chunk.bytes);
+      early_.try_emplace(chunk.index, chunk.bytes);
     }
     for (auto next = early_.extract(taken_); next; next = early_.extract(taken_)) {
       ++taken_;
@@ -47,7 +47,7 @@ class SnapshotReceiver {
  private:
   TxnId change_;
   std::uint64_t taken_ = 0;
-  std::map<std::uint64_t, std::string> early_;  // by place
+  std::map<std::uint64_t, std::string> early_;  // by index
 };
 
 }  // namespace kv::two_phase

@@ -44,7 +44,7 @@ class SnapshotSender {
       complete_ = chunk.empty();
       if (!complete_) {
         chunks_.push_back({change_, first_ + chunks_.size(), std::move(chunk)});
-        outbox_.tell(to_, MessageKind::snapshot_chunk, chunks_.back());
+        outbox_.send_after_sync(to_, MessageKind::snapshot_chunk, chunks_.back());
         progress_at_ = now;
         wait(now);
       }
@@ -56,7 +56,7 @@ class SnapshotSender {
   /// Returns false if the acknowledgement confirms nothing new.
   bool on_ack(Instant now, const SnapshotAck& ack) {
     const std::uint64_t before = first_;
-    for (; ack.change == change_ && first_ < ack.place && !chunks_.empty(); ++first_) {
+    for (; ack.change == change_ && first_ < ack.index && !chunks_.empty(); ++first_) {
       chunks_.pop_front();
     }
     if (first_ == before) {
@@ -85,7 +85,7 @@ class SnapshotSender {
       return;
     }
     for (const SnapshotChunk& chunk : chunks_) {
-      outbox_.tell(to_, MessageKind::snapshot_chunk, chunk);
+      outbox_.send_after_sync(to_, MessageKind::snapshot_chunk, chunk);
     }
     wait(now);
   }

@@ -11,7 +11,7 @@ namespace {
 
 /// Whether `claim` must not overtake `waiter`.
 bool is_before(const Claim& waiter, const Claim& claim) {
-  const bool has_priority = waiter.own() ? !waiter.lacks_room : waiter.is_wide() && claim.own();
+  const bool has_priority = waiter.own() ? !waiter.lacks_budget : waiter.is_wide() && claim.own();
   return has_priority && waiter.age < claim.age;
 }
 
@@ -162,12 +162,12 @@ void LockTable::release(Claim& claim, LockChanges& changes) {
 }
 
 void LockTable::wait_for_budget(Claim& claim) {
-  claim.lacks_room = true;
+  claim.lacks_budget = true;
   check(awaiting_budget_.emplace(claim.age, &claim).second);
 }
 
 void LockTable::stop_waiting_for_budget(Claim& claim) {
-  if (std::exchange(claim.lacks_room, false)) {
+  if (std::exchange(claim.lacks_budget, false)) {
     awaiting_budget_.erase(claim.age);
   }
 }
@@ -215,7 +215,7 @@ void LockTable::grant_to_waiters(const Claim& gone, LockChanges& changes) {
   next.erase(std::unique(next.begin(), next.end()), next.end());
   for (Claim* claim : next) {
     const bool died = std::ranges::find(changes.died, claim) != changes.died.end();
-    if (died || claim->holds || claim->lacks_room || !is_free_for(*claim)) {
+    if (died || claim->holds || claim->lacks_budget || !is_free_for(*claim)) {
       continue;
     }
     if (has_budget_for(*claim)) {
@@ -257,7 +257,7 @@ void LockTable::check_invariants() const {
     check(lock.holder == nullptr || lock.holder->holds);
     for (const Claim* waiter : lock.waiters) {
       check(!waiter->holds && !waiter->prepared);
-      check(!waiter->lacks_room || lock.holder == nullptr);
+      check(!waiter->lacks_budget || lock.holder == nullptr);
       // Wait-die: no foreign claim waits for an older one.
       check(waiter->own() || lock.holder == nullptr || may_wait_for(*waiter, *lock.holder));
     }

@@ -56,8 +56,8 @@ struct Claim {
   Ticket ticket = 0;      // own: the update; 0: foreign
   std::size_t bytes = 0;  // own: how much it writes
   bool holds = false;
-  bool lacks_room = false;  // its keys were free, but the byte budget was used up
-  bool prepared = false;    // promised: its keys can't be read
+  bool lacks_budget = false;  // its keys were free, but the byte budget was used up
+  bool prepared = false;      // promised: its keys can't be read
 
   bool own() const { return ticket != 0; }
   bool is_wide() const { return keys.front().empty(); }

@@ -9,7 +9,7 @@
 #include "common/core/random.h"
 #include "common/kv/failure_reason.h"
 #include "common/replica/members/fresh_id.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
@@ -53,7 +53,7 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
   if (!identity_.may_vote()) {
     return refuse(Status::unavailable, "this replica is no member");
   }
-  if (request_.ask(now, options_.change_patience, id, change, out.answers)) {
+  if (request_.ask(now, options_.change_timeout, id, change, out.answers)) {
     was_silent_ = is_silent(change.node) || has_lost_disk(now, change.node);
     boot_ = std::max(participant_.boot_of(change.node), later_boots_[change.node]);
     waits_for_ = error_of(FailureReason::another_change_runs);
@@ -62,10 +62,10 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
 
 void MemberChanges::end(Status status, const Error& why, Effects& out) {
   if (status != Status::ok) {
-    note(out, options_.note_level, Level::warn, coordinator_role, "members_unchanged",
-         [&](wire::LogFields& fields) {
-           fields.add("on", request_.what().node.value).add("why", why.message);
-         });
+    log_event(out, options_.log_level, Level::warn, coordinator_role, "members_unchanged",
+              [&](wire::LogFields& fields) {
+                fields.add("on", request_.what().node.value).add("why", why.message);
+              });
   }
   request_.end(status, why, out.answers);
 }
@@ -111,7 +111,7 @@ ChangeFacts MemberChanges::facts(Instant now) const {
 /// Returns what the change still waits for.
 Error MemberChanges::propose(Instant now, Effects& out) {
   for (const NodeId node : request_.take_questions(now, identity_)) {
-    outbox_.tell(node, wire::encode_introduction(identity_.question()));
+    outbox_.send_after_sync(node, wire::encode_handshake(identity_.question()));
   }
   Ruling ruling = rule_on(request_.what(), facts(now));
   DisksOfCluster& next = ruling.next;
@@ -219,10 +219,10 @@ std::optional<std::string> MemberChanges::refusal_to_force(Instant now,
 std::vector<Member> MemberChanges::members() const {
   std::vector<Member> members;
   for (const DiskOfMember& member : now().members) {
-    members.push_back({member.node, member.address, MemberStanding::voter});
+    members.push_back({member.node, member.address, MemberState::voter});
   }
   for (const auto& [node, leaving] : left_) {
-    members.push_back({node, leaving.address, MemberStanding::leaving});
+    members.push_back({node, leaving.address, MemberState::leaving});
   }
   for (const Member& invitee : invited()) {
     if (std::ranges::find(members, invitee.node, &Member::node) == members.end()) {
@@ -378,7 +378,7 @@ void MemberChanges::advance_proposal(Instant now, bool roles_live, Effects& out)
   proposal_->send_at = now + options_.resend_after;
   for (const NodeId voter : voters()) {
     if (!proposal_->holds.contains(voter)) {
-      outbox_.tell(voter, MessageKind::proposal, proposal_->proposal);
+      outbox_.send_after_sync(voter, MessageKind::proposal, proposal_->proposal);
     }
   }
 }
@@ -430,7 +430,7 @@ void MemberChanges::commit(Instant now, Effects& out) {
       left_[node] = {this->now().find(node)->address, now + options_.farewell};
     }
   }
-  tell_voters(news);
+  send_to_voters(news);
   proposal_.reset();
   install(news.now);
   if (request_.has_begun()) {
@@ -439,7 +439,7 @@ void MemberChanges::commit(Instant now, Effects& out) {
 }
 
 void MemberChanges::give_up(Instant now, const Error& why, Effects& out) {
-  tell_voters({.over = proposal_->proposal.id, .now = configured_});
+  send_to_voters({.over = proposal_->proposal.id, .now = configured_});
   const bool needs_operator = proposal_->needs_operator;
   proposal_.reset();
   completes_at_ = now + options_.silence;
@@ -449,9 +449,9 @@ void MemberChanges::give_up(Instant now, const Error& why, Effects& out) {
   }
 }
 
-void MemberChanges::tell_voters(const ListNews& news) {
+void MemberChanges::send_to_voters(const ListNews& news) {
   for (const NodeId voter : voters()) {
-    outbox_.tell(voter, MessageKind::list_news, news);
+    outbox_.send_after_sync(voter, MessageKind::list_news, news);
   }
 }
 
@@ -470,7 +470,8 @@ void MemberChanges::on_promise(Instant now, NodeId from, const Promise& promise)
   } else if (promise.next <= this->now().version ||
              (promise.id.coordinator == self_ && processes_.is_told(from))) {
     // This replica's own change has ended, and this disk is no older copy that has forgotten it.
-    outbox_.tell(from, MessageKind::list_news, ListNews{.over = promise.id, .now = configured_});
+    outbox_.send_after_sync(from, MessageKind::list_news,
+                            ListNews{.over = promise.id, .now = configured_});
   }
 }
 

@@ -169,7 +169,7 @@ class MemberChanges {
   bool have_all_promised(std::uint64_t holds) const;
   void commit(Instant now, Effects& out);
   void give_up(Instant now, const Error& why, Effects& out);
-  void tell_voters(const ListNews& news);
+  void send_to_voters(const ListNews& news);
   void install(const Configured& configured);
   void send_promise(Instant now, bool roles_live);
   void record_promises();

@@ -28,7 +28,7 @@ struct QuietState {
 }  // namespace
 
 void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& proposal) {
-  if (identity_.standing() == DiskStanding::founding) {
+  if (identity_.state() == DiskMemberState::founding) {
     return;  // this disk votes soon; a refusal would let writes begin without the first list
   }
   const auto last = std::ranges::find_if(
@@ -46,7 +46,7 @@ void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& propos
     Promise no{.id = proposal.id};
     if (auto refusal = refusal_of(now, proposal, no.lived)) {
       no.refusal = std::move(*refusal);
-      return outbox_.tell(from, MessageKind::promise, no);
+      return outbox_.send_after_sync(from, MessageKind::promise, no);
     }
     promises_.push_back({.to = proposal, .given = false});
     promised_times_ = 0;
@@ -116,7 +116,7 @@ void MemberChanges::send_promise(Instant now, bool roles_live) {
   }
   const Promise promise{
       .id = last.to.id, .next = last.to.next.now.version, .holds = mine.value_or(0), .refusal = {}};
-  outbox_.tell(proposer, MessageKind::promise, promise);
+  outbox_.send_after_sync(proposer, MessageKind::promise, promise);
   const unsigned times = std::min(++promised_times_, promise_backoff_max);
   promise_at_ = now + options_.resend_after * times;
   if (times < promise_backoff_max) {
@@ -124,7 +124,7 @@ void MemberChanges::send_promise(Instant now, bool roles_live) {
   }
   for (const DiskOfMember& member : last.to.next.now.members) {  // they may know the list
     if (member.node != proposer && member.node != self_) {
-      outbox_.tell(member.node, MessageKind::promise, promise);
+      outbox_.send_after_sync(member.node, MessageKind::promise, promise);
     }
   }
 }

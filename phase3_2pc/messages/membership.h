@@ -130,24 +130,24 @@ struct ListNews {
 /// A chunk of the snapshot that a new member gets.
 struct SnapshotChunk {
   TxnId change;
-  std::uint64_t place = 0;
+  std::uint64_t index = 0;
   std::string bytes;
 
   static void fields(auto& self, auto& visit) {
     visit("change", self.change);
-    visit("place", self.place);
+    visit("place", self.index);
     visit("piece", self.bytes);
   }
 };
 
-/// The new member has all chunks before `place` on its disk.
+/// The new member has all chunks before `index` on its disk.
 struct SnapshotAck {
   TxnId change;
-  std::uint64_t place = 0;
+  std::uint64_t index = 0;
 
   static void fields(auto& self, auto& visit) {
     visit("change", self.change);
-    visit("place", self.place);
+    visit("place", self.index);
   }
 };
 

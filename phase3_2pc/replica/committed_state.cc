@@ -10,7 +10,7 @@
 #include "common/core/transformed.h"
 #include "common/kv/items/item.h"
 #include "common/kv/program.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/commands/execute.h"
 #include "common/store/sessions.h"
 
@@ -18,11 +18,11 @@ namespace kv::two_phase {
 namespace {
 
 /// A part leaves out the ends of a value if that saves at least this many bytes.
-constexpr std::size_t kept_bytes_least = 1024;
+constexpr std::size_t kept_bytes_min = 1024;
 /// apply() frees the memory of longer changes.
 constexpr std::size_t reused_changes_bytes_max = 4096;
-/// The place of the store's snapshot that a digest reads.
-constexpr std::size_t digest_place = 1;
+/// The handle of the store's snapshot that a digest reads.
+constexpr std::size_t digest_handle = 1;
 
 constexpr std::size_t part_overhead_bytes = 32;
 constexpr const char* why_parts_are_long = "in phase 3 one request changes at most 5 MiB";
@@ -143,7 +143,7 @@ std::vector<Part> CommittedState::parts_of(const Command& command,
 
 /// Leaves out the unchanged ends of a value, so that APPEND and EXPIRE cost only their own size.
 void CommittedState::keep_ends(Part& part) const {
-  if (part.value.size() < kept_bytes_least) {
+  if (part.value.size() < kept_bytes_min) {
     return;
   }
   ByteView old = item_of(store_.get(part.key).value_or("")).value;
@@ -156,7 +156,7 @@ void CommittedState::keep_ends(Part& part) const {
       std::mismatch(old.rbegin(), old.rend(), item.value.rbegin(), item.value.rend()).first -
       old.rbegin());
   item.value.remove_suffix(back);
-  if (front + back >= kept_bytes_least) {
+  if (front + back >= kept_bytes_min) {
     part.value = stored(item);
     part.kept_front = front;
     part.kept_back = back;
@@ -190,14 +190,14 @@ Part CommittedState::part_of(const std::string& key) const {
   return {.key = key, .before = value_hash(key), .change = Change::none, .value = {}};
 }
 
-void CommittedState::see(const Transaction& transaction) {
-  store_.see_planned(transaction.stamped.revision);
+void CommittedState::observe(const Transaction& transaction) {
+  store_.on_planned_revision(transaction.stamped.revision);
   for (const Part& part : transaction.parts) {
-    store_.see_planned(part.revision);
+    store_.on_planned_revision(part.revision);
   }
   ChangeView event;
   for (ByteView rest = transaction.stamped.events; read_change(rest, event);) {
-    store_.see_planned(event.position.revision);
+    store_.on_planned_revision(event.position.revision);
   }
 }
 
@@ -221,7 +221,7 @@ void CommittedState::thaw_absent_keys(const LockTable& locks) {
 
 void CommittedState::apply(const Transaction& transaction) {
   mark_progress();
-  see(transaction);
+  observe(transaction);
   const Stamped& stamped = transaction.stamped;
   changes_.now_ms = stamped.now_ms;
   changes_.revision = std::max(stamped.revision, oldest_revision);
@@ -269,23 +269,23 @@ std::uint64_t CommittedState::checksum_of_item(ByteView key, ByteView value) {
 std::optional<DataDigest> CommittedState::continue_digest() {
   if (!open_digest_) {
     open_digest_ = {applied_, checksum_};
-    store_.begin_snapshot(digest_place);
+    store_.begin_snapshot(digest_handle);
   }
   Bytes items;
-  if (!store_.next_snapshot_piece(items, snapshot_piece_bytes_max, digest_place)) {
+  if (!store_.next_snapshot_piece(items, snapshot_chunk_bytes_max, digest_handle)) {
     return std::exchange(open_digest_, std::nullopt);
   }
   std::uint64_t& sum = open_digest_->checksum;
   const auto add = [&sum](ByteView key, ByteView value, Revision) {
     sum += hash_of(key, checksum_of_item(key, value));
   };
-  const bool is_whole = read_snapshot_piece(items, add, [](ByteView) { return true; });
+  const bool is_whole = read_snapshot_chunk(items, add, [](ByteView) { return true; });
   sum += is_whole ? 0 : 1;  // an invalid item is damage too
   return std::nullopt;
 }
 
 void CommittedState::end_digest() {
-  store_.end_snapshot(digest_place);
+  store_.end_snapshot(digest_handle);
   open_digest_.reset();
 }
 

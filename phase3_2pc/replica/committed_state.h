@@ -52,7 +52,7 @@ class CommittedState {
   Plan plan(const Command& command);
 
   /// This replica promises the transaction. Later plans get higher revisions.
-  void see(const Transaction& transaction);
+  void observe(const Transaction& transaction);
   /// Requires the locks of the parts. Erasures of other keys raise an absent key's revision, and
   /// can overtake the transaction that creates it: a client reads revision 20 of the absent key,
   /// and then it is created with 17. A watch after 20 would miss that.
@@ -102,7 +102,7 @@ class CommittedState {
   void end_snapshot() { store_.end_snapshot(); }
   bool snapshot_open() const { return store_.snapshot_open(); }
   bool restore_rest(ByteView rest);
-  bool restore_items(ByteView items) { return store_.restore_piece(items); }
+  bool restore_items(ByteView items) { return store_.restore_chunk(items); }
   void clear();
 
  private:

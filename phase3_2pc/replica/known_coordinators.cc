@@ -9,7 +9,7 @@ namespace kv::two_phase {
 namespace {
 
 /// Where the tombstone of `txn` is, or belongs. Most transactions come in order.
-auto place_of_tombstone(auto& tombstones, const TxnId& txn) {
+auto tombstone_position(auto& tombstones, const TxnId& txn) {
   return tombstones.empty() || tombstones.back().txn < txn
              ? tombstones.end()
              : std::ranges::lower_bound(tombstones, txn, {}, &Vote::txn);
@@ -26,12 +26,12 @@ bool KnownCoordinators::on_header(NodeId from, const Header& header) {
     known.mark_boot = header.mark_boot;
     known.mark_sequence = header.mark_sequence;
     const TxnId mark{from, known.mark_boot, known.mark_sequence};
-    known.tombstones.erase(known.tombstones.begin(), place_of_tombstone(known.tombstones, mark));
+    known.tombstones.erase(known.tombstones.begin(), tombstone_position(known.tombstones, mark));
   }
   return is_back;
 }
 
-void KnownCoordinators::see(const TxnId& txn) {
+void KnownCoordinators::observe(const TxnId& txn) {
   Known& known = known_[txn.coordinator];
   known.boot = std::max(known.boot, txn.boot);
 }
@@ -39,13 +39,13 @@ void KnownCoordinators::see(const TxnId& txn) {
 void KnownCoordinators::remember_decision(const TxnId& txn, bool committed) {
   std::deque<Vote>& tombstones = known_[txn.coordinator].tombstones;
   const Vote tombstone{txn, committed ? VoteValue::yes : VoteValue::refused};
-  const auto place = place_of_tombstone(tombstones, txn);
-  if (place == tombstones.end()) {
+  const auto position = tombstone_position(tombstones, txn);
+  if (position == tombstones.end()) {
     tombstones.push_back(tombstone);
-  } else if (place->txn == txn) {
-    *place = tombstone;
+  } else if (position->txn == txn) {
+    *position = tombstone;
   } else {
-    tombstones.insert(place, tombstone);
+    tombstones.insert(position, tombstone);
   }
 }
 
@@ -61,9 +61,9 @@ std::optional<VoteValue> KnownCoordinators::tombstone_of(const TxnId& txn) const
     return std::nullopt;
   }
   const std::deque<Vote>& tombstones = known->second.tombstones;
-  const auto place = place_of_tombstone(tombstones, txn);
-  return place == tombstones.end() || place->txn != txn ? std::nullopt
-                                                        : std::optional{place->value};
+  const auto position = tombstone_position(tombstones, txn);
+  return position == tombstones.end() || position->txn != txn ? std::nullopt
+                                                              : std::optional{position->value};
 }
 
 bool KnownCoordinators::is_before_mark(const TxnId& txn) const {

@@ -39,7 +39,7 @@ class KnownCoordinators {
   /// True if the coordinator has restarted, or its mark has moved to a later boot.
   bool on_header(NodeId from, const Header& header);
   /// Learns the coordinator's boot from one of its transactions.
-  void see(const TxnId& txn);
+  void observe(const TxnId& txn);
   /// Keeps the decision as a tombstone.
   void remember_decision(const TxnId& txn, bool committed);
   void forget(const std::vector<NodeId>& left);

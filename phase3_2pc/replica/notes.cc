@@ -11,14 +11,14 @@ void add_change(wire::LogFields& fields, const Part& part) {
 }
 
 /// Logs each key that the transaction has changed in this replica's store.
-void note_applied(Effects& out, Level wanted, std::string_view role,
-                  const Transaction& transaction) {
+void log_applied(Effects& out, Level wanted, std::string_view role,
+                 const Transaction& transaction) {
   if (wanted > Level::debug) {
     return;
   }
   for (const Part& part : transaction.parts) {
     if (part.change != Change::none) {
-      note(out, wanted, Level::debug, role, "apply", [&](wire::LogFields& fields) {
+      log_event(out, wanted, Level::debug, role, "apply", [&](wire::LogFields& fields) {
         add_names(fields, transaction);
         add_change(fields, part);
       });
@@ -28,77 +28,81 @@ void note_applied(Effects& out, Level wanted, std::string_view role,
 
 }  // namespace
 
-void note_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited) {
-  note(out, wanted, level_of_wait(waited), coordinator_role, "begin", [&](wire::LogFields& fields) {
-    add_names(fields, transaction);
-    if (transaction.origin.client.empty() && transaction.parts.size() == 1) {
-      add_change(fields, transaction.parts.front());
-    }
-    add_wait(fields, waited);
-  });
+void log_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited) {
+  log_event(out, wanted, level_of_wait(waited), coordinator_role, "begin",
+            [&](wire::LogFields& fields) {
+              add_names(fields, transaction);
+              if (transaction.origin.client.empty() && transaction.parts.size() == 1) {
+                add_change(fields, transaction.parts.front());
+              }
+              add_wait(fields, waited);
+            });
 }
 
-void note_repetition(Effects& out, Level wanted, const Origin& origin) {
-  note(out, wanted, Level::debug, coordinator_role, "repetition",
-       [&](wire::LogFields& fields) { add_op(fields, origin); });
+void log_repetition(Effects& out, Level wanted, const Origin& origin) {
+  log_event(out, wanted, Level::debug, coordinator_role, "repetition",
+            [&](wire::LogFields& fields) { add_op(fields, origin); });
 }
 
-void note_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,
-               Duration took) {
-  note(out, wanted, level_of_wait(took), coordinator_role, "vote", [&](wire::LogFields& fields) {
-    add_names(fields, transaction);
-    fields.add("from", from.value).add("says", yes ? "yes" : "no");
-    add_wait(fields, took);
-  });
+void log_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,
+              Duration took) {
+  log_event(out, wanted, level_of_wait(took), coordinator_role, "vote",
+            [&](wire::LogFields& fields) {
+              add_names(fields, transaction);
+              fields.add("from", from.value).add("says", yes ? "yes" : "no");
+              add_wait(fields, took);
+            });
 }
 
-void note_no_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from,
-                  VoteValue vote) {
-  note_vote(out, wanted, transaction, from, false, Duration{});
+void log_no_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from,
+                 VoteValue vote) {
+  log_vote(out, wanted, transaction, from, false, Duration{});
   if (vote == VoteValue::busy || vote == VoteValue::refused) {
     // The client never hears of this abort, so `quintet compare` counts these lines.
-    note(out, wanted, Level::info, coordinator_role, "retry",
-         [&](wire::LogFields& fields) { add_names(fields, transaction); });
+    log_event(out, wanted, Level::info, coordinator_role, "retry",
+              [&](wire::LogFields& fields) { add_names(fields, transaction); });
   } else if (vote == VoteValue::diverged) {
-    note(out, wanted, Level::error, coordinator_role, "divergence", [&](wire::LogFields& fields) {
-      add_txn(fields, transaction.id);
-      fields.add("from", from.value).add("key", transaction.parts.front().key);
-    });
+    log_event(out, wanted, Level::error, coordinator_role, "divergence",
+              [&](wire::LogFields& fields) {
+                add_txn(fields, transaction.id);
+                fields.add("from", from.value).add("key", transaction.parts.front().key);
+              });
   }
 }
 
-void note_decision(Effects& out, Level wanted, const Transaction& transaction, bool commit) {
-  note(out, wanted, Level::debug, coordinator_role, "decide", [&](wire::LogFields& fields) {
+void log_decision(Effects& out, Level wanted, const Transaction& transaction, bool commit) {
+  log_event(out, wanted, Level::debug, coordinator_role, "decide", [&](wire::LogFields& fields) {
     add_names(fields, transaction);
     fields.add("decision", commit ? "commit" : "abort");
   });
   if (commit) {
-    note_applied(out, wanted, coordinator_role, transaction);
+    log_applied(out, wanted, coordinator_role, transaction);
   }
 }
 
-void note_prepared(Effects& out, Level wanted, const Transaction& transaction) {
-  note(out, wanted, Level::debug, participant_role, "prepare",
-       [&](wire::LogFields& fields) { add_names(fields, transaction); });
+void log_prepared(Effects& out, Level wanted, const Transaction& transaction) {
+  log_event(out, wanted, Level::debug, participant_role, "prepare",
+            [&](wire::LogFields& fields) { add_names(fields, transaction); });
 }
 
-void note_outcome(Effects& out, Level wanted, const Transaction& transaction, bool commit,
-                  Duration in_doubt) {
-  note(out, wanted, level_of_wait(in_doubt), participant_role, commit ? "commit" : "abort",
-       [&](wire::LogFields& fields) {
-         add_names(fields, transaction);
-         if (in_doubt >= slow_wait_least) {
-           fields.add("key", transaction.parts.front().key).add("in_doubt_us", in_doubt.count());
-         }
-       });
+void log_outcome(Effects& out, Level wanted, const Transaction& transaction, bool commit,
+                 Duration in_doubt) {
+  log_event(
+      out, wanted, level_of_wait(in_doubt), participant_role, commit ? "commit" : "abort",
+      [&](wire::LogFields& fields) {
+        add_names(fields, transaction);
+        if (in_doubt >= slow_wait_min) {
+          fields.add("key", transaction.parts.front().key).add("in_doubt_us", in_doubt.count());
+        }
+      });
   if (commit) {
-    note_applied(out, wanted, participant_role, transaction);
+    log_applied(out, wanted, participant_role, transaction);
   }
 }
 
-void note_in_doubt(Effects& out, Level wanted, const Transaction& transaction, std::string_view key,
-                   Duration age) {
-  note(out, wanted, Level::warn, participant_role, "in_doubt", [&](wire::LogFields& fields) {
+void log_in_doubt(Effects& out, Level wanted, const Transaction& transaction, std::string_view key,
+                  Duration age) {
+  log_event(out, wanted, Level::warn, participant_role, "in_doubt", [&](wire::LogFields& fields) {
     add_names(fields, transaction);
     fields.add("key", key).add("age_us", age.count());
   });

@@ -17,8 +17,8 @@ inline constexpr std::string_view participant_role = "participant";
 
 /// `add_fields(LogFields&)` adds the fields of the event.
 template <typename AddFields>
-void note(Effects& out, Level wanted, Level level, std::string_view role, std::string_view event,
-          AddFields add_fields) {
+void log_event(Effects& out, Level wanted, Level level, std::string_view role,
+               std::string_view event, AddFields add_fields) {
   if (level < wanted) {
     return;
   }
@@ -47,7 +47,7 @@ inline void add_names(wire::LogFields& fields, const Transaction& transaction) {
 
 /// Adds the duration, if it is long enough for a line at level info.
 inline void add_wait(wire::LogFields& fields, Duration took) {
-  if (took >= slow_wait_least) {
+  if (took >= slow_wait_min) {
     fields.add("us", took.count());
   }
 }
@@ -55,24 +55,24 @@ inline void add_wait(wire::LogFields& fields, Duration took) {
 // The steps of a transaction at its coordinator:
 
 /// `waited` is the time since the update arrived.
-void note_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited);
+void log_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited);
 /// No transaction begins, because the ID is known.
-void note_repetition(Effects& out, Level wanted, const Origin& origin);
+void log_repetition(Effects& out, Level wanted, const Origin& origin);
 /// Logs a vote that has arrived. For the last vote, `took` is the time since the first Prepare.
-void note_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,
-               Duration took);
+void log_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,
+              Duration took);
 /// Logs a no vote, and its consequence.
-void note_no_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from,
-                  VoteValue vote);
-void note_decision(Effects& out, Level wanted, const Transaction& transaction, bool commit);
+void log_no_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from,
+                 VoteValue vote);
+void log_decision(Effects& out, Level wanted, const Transaction& transaction, bool commit);
 
 // At a participant:
 
-void note_prepared(Effects& out, Level wanted, const Transaction& transaction);
+void log_prepared(Effects& out, Level wanted, const Transaction& transaction);
 /// A participant learns the decision, `in_doubt` after the Prepare.
-void note_outcome(Effects& out, Level wanted, const Transaction& transaction, bool commit,
-                  Duration in_doubt);
-void note_in_doubt(Effects& out, Level wanted, const Transaction& transaction, std::string_view key,
-                   Duration age);
+void log_outcome(Effects& out, Level wanted, const Transaction& transaction, bool commit,
+                 Duration in_doubt);
+void log_in_doubt(Effects& out, Level wanted, const Transaction& transaction, std::string_view key,
+                  Duration age);
 
 }  // namespace kv::two_phase

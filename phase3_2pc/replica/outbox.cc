@@ -101,7 +101,7 @@ void Outbox::heartbeat_to(NodeId to, const Heartbeat& heartbeat) {
   has_urgent_ = true;
 }
 
-void Outbox::tell_self_when_durable(const Durable& durable) {
+void Outbox::send_to_self_when_durable(const Durable& durable) {
   to_self_.push_back(encode_as(MessageKind::durable, durable));
   has_urgent_ = true;
 }

@@ -78,20 +78,20 @@ class Outbox {
   void heartbeat_to(NodeId to, const Heartbeat& heartbeat);
   /// Sends a message about the members, after the records. `to` need not be a peer.
   template <typename Body>
-  void tell(NodeId to, MessageKind kind, const Body& body) {
-    tell(to, encode_as(kind, body));
+  void send_after_sync(NodeId to, MessageKind kind, const Body& body) {
+    send_after_sync(to, encode_as(kind, body));
   }
-  void tell(NodeId to, Bytes message) {
+  void send_after_sync(NodeId to, Bytes message) {
     told_.push_back({.to = to, .message = std::move(message), .after_records = true});
     has_urgent_ = true;
   }
   /// The message depends on no record, so it leaves also while the disk hangs.
-  void tell_at_once(NodeId to, Bytes message) {
+  void send_at_once(NodeId to, Bytes message) {
     told_.push_back({.to = to, .message = std::move(message), .after_records = false});
     has_urgent_ = true;
   }
   /// The message comes back to this replica when everything recorded so far is on disk.
-  void tell_self_when_durable(const Durable& durable);
+  void send_to_self_when_durable(const Durable& durable);
 
   // These tell whether sent messages are still on their way: see wire::LinkMonitor.
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);

@@ -94,7 +94,7 @@ void Resender::send_decision(const Decision& decision, const Tally& acks) {
 std::optional<NodeId> Resender::late_voter(Instant now, const Tally& votes, Instant begun) {
   for (const NodeId peer : outbox_.peers()) {
     if (!votes.has(peer, outbox_.peers()) &&
-        !outbox_.is_delayed(now, peer, begun, options_.vote_patience)) {
+        !outbox_.is_delayed(now, peer, begun, options_.vote_timeout)) {
       return peer;
     }
   }

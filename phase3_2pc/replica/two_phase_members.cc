@@ -24,10 +24,10 @@ constexpr unsigned boots_of_a_disk_shift = 32;
 void TwoPhaseReplica::queue_for_flush(Effects of_identity) {
   for (const Bytes& known_disk : of_identity.records) {
     outbox_.record(RecordKind::met, known_disk);
-    ++members_version_;  // the introduction has changed
+    ++members_version_;  // the handshake has changed
   }
   for (Send& send : of_identity.sends) {
-    outbox_.tell(send.to, std::move(send.message));
+    outbox_.send_after_sync(send.to, std::move(send.message));
   }
   for (const LogEvent& line : of_identity.notes) {
     notes_.push_back(
@@ -36,7 +36,7 @@ void TwoPhaseReplica::queue_for_flush(Effects of_identity) {
   }
 }
 
-/// An old record that is not `whole` lacks the standing. Its disk is a member's if it knows all
+/// An old record that is not `whole` lacks the member state. Its disk is a member's if it knows all
 /// other disks.
 void TwoPhaseReplica::recover_disk(const KnownDisk& known) {
   identity_.recover({.node = known.node,
@@ -69,34 +69,34 @@ void TwoPhaseReplica::tick_disk(Instant now) {
   queue_for_flush(std::move(of_identity));
 }
 
-void TwoPhaseReplica::on_introduction(Instant now, NodeId from, const Introduction& introduction,
-                                      Effects& out) {
+void TwoPhaseReplica::on_handshake(Instant now, NodeId from, const Handshake& handshake,
+                                   Effects& out) {
   const std::uint64_t newest = identity_.newest_list().version;
   const bool was_out = is_out();
   Effects of_identity;
-  identity_.on_introduction(now, from, introduction, of_identity);
+  identity_.on_handshake(now, from, handshake, of_identity);
   queue_for_flush(std::move(of_identity));
   members_version_ += identity_.newest_list().version == newest ? 0 : 1;
-  if (identity_.may_vote() && changes_.has_lost_promise_of(introduction.list)) {
+  if (identity_.may_vote() && changes_.has_lost_promise_of(handshake.list)) {
     abandon_disk(now, from, out);
   }
-  if (introduction.standing == DiskStanding::waiting) {
-    changes_.on_applicant(from, introduction.disk);
+  if (handshake.state == DiskMemberState::waiting) {
+    changes_.on_applicant(from, handshake.disk);
   }
   const DiskOfMember* const member = changes_.now().find(from);
-  const bool replaced = identity_.may_vote() && introduction.standing == DiskStanding::waiting &&
-                        member != nullptr && member->disk != introduction.disk;
+  const bool replaced = identity_.may_vote() && handshake.state == DiskMemberState::waiting &&
+                        member != nullptr && member->disk != handshake.disk;
   if (is_out() && !was_out) {
     leave();
   }
   if ((is_out() && !was_out) || (replaced && alarm_due(now, from))) {
-    note_lost_disk(is_out() ? self_ : from, from, out);
+    log_lost_disk(is_out() ? self_ : from, from, out);
   }
 }
 
-void TwoPhaseReplica::note_lost_disk(NodeId of, NodeId from, Effects& out) const {
-  note(out, options_.note_level, Level::error, participant_role, "disk_lost",
-       [&](wire::LogFields& fields) { fields.add("of", of.value).add("from", from.value); });
+void TwoPhaseReplica::log_lost_disk(NodeId of, NodeId from, Effects& out) const {
+  log_event(out, options_.log_level, Level::error, participant_role, "disk_lost",
+            [&](wire::LogFields& fields) { fields.add("of", of.value).add("from", from.value); });
 }
 
 /// Nothing is committed without this replica's promise, which is on its disk before it is sent. So
@@ -161,7 +161,7 @@ void TwoPhaseReplica::abandon_disk(Instant now, NodeId from, Effects& out) {
   queue_for_flush(std::move(of_identity));
   changes_.forget_promises();
   leave();
-  note_lost_disk(self_, from, out);
+  log_lost_disk(self_, from, out);
 }
 
 /// Waiting clients get a definite answer. After that, this replica answers nobody.
@@ -177,12 +177,12 @@ void TwoPhaseReplica::leave() {
 MemberList TwoPhaseReplica::members() const {
   MemberList list{.leader = identity_.may_vote() ? self_ : NodeId{},
                   .members = changes_.members(),
-                  .introduction = identity_.introduction_with_founders(),
+                  .handshake = identity_.handshake_with_founders(),
                   .invited = changes_.invited(),
                   .feature_level = feature_level()};
   // A founder that does not know its cluster's ID yet can have heard the list of another cluster.
   const DiskOfMember* const own = identity_.newest_list().find(self_);
-  const bool may_be_foreign = identity_.may_vote() && list.introduction.list.cluster == 0 &&
+  const bool may_be_foreign = identity_.may_vote() && list.handshake.list.cluster == 0 &&
                               (own == nullptr || own->disk != identity_.disk());
   if (!may_be_foreign) {
     identity_.add_missed_members(list.members);
@@ -281,12 +281,12 @@ void TwoPhaseReplica::advance_member_changes(Instant now, Effects& out) {
 
 /// Switches all parts to a member list that has become valid.
 void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& out) {
-  note(out, options_.note_level, Level::info, participant_role, "members",
-       [&](wire::LogFields& fields) {
-         const auto number_of = [](const DiskOfMember& member) { return member.node.value; };
-         const std::string nodes = joined(transformed(configured.now.members, number_of), ",");
-         fields.add("list", configured.now.version).add("nodes", nodes);
-       });
+  log_event(out, options_.log_level, Level::info, participant_role, "members",
+            [&](wire::LogFields& fields) {
+              const auto number_of = [](const DiskOfMember& member) { return member.node.value; };
+              const std::string nodes = joined(transformed(configured.now.members, number_of), ",");
+              fields.add("list", configured.now.version).add("nodes", nodes);
+            });
   const bool was_member = identity_.may_vote();
   Effects of_identity;
   identity_.learn(configured.now, of_identity);
@@ -373,7 +373,7 @@ void TwoPhaseReplica::on_snapshot_chunk(NodeId from, const SnapshotChunk& chunk)
     }
   });
   if (has_begun) {
-    outbox_.tell(from, MessageKind::snapshot_ack, snapshot_receiver_.ack());
+    outbox_.send_after_sync(from, MessageKind::snapshot_ack, snapshot_receiver_.ack());
   }
 }
 

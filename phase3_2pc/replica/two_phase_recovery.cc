@@ -10,12 +10,12 @@
 namespace kv::two_phase {
 namespace {
 
-constexpr std::size_t chunk_body_bytes_max = snapshot_piece_bytes_max - 16;
+constexpr std::size_t chunk_body_bytes_max = snapshot_chunk_bytes_max - 16;
 
 }  // namespace
 
 void TwoPhaseReplica::recover(ByteView record) {
-  identity_.see_data();
+  identity_.set_has_data();
   recover_record(record, std::nullopt);
 }
 
@@ -62,7 +62,7 @@ void TwoPhaseReplica::recover_members(RecordKind kind, ByteView record) {
     changes_.recover(items_of<Promises>(record).back());
   } else if (kind == RecordKind::configured) {
     changes_.recover(items_of<Configured>(record).back());
-    identity_.see_feature_level(changes_.now().feature_level);
+    identity_.on_feature_level(changes_.now().feature_level);
   }
 }
 
@@ -159,7 +159,7 @@ Bytes TwoPhaseReplica::next_chunk() {
 }
 
 void TwoPhaseReplica::restore(ByteView chunk) {
-  identity_.see_data();
+  identity_.set_has_data();
   restore_chunk(chunk, std::nullopt, head_in_);
 }
 
@@ -188,7 +188,7 @@ void TwoPhaseReplica::restore_chunk(ByteView chunk, std::optional<Part> only, By
   if (!head_so_far.empty()) {  // the head is complete, since another chunk has come
     const auto head = wire::decode<Head>(std::exchange(head_so_far, {}));
     check(head.has_value());
-    if (identity_.see_feature_level(head->configured.now.feature_level)) {
+    if (identity_.on_feature_level(head->configured.now.feature_level)) {
       return;
     }
     if (!only) {
@@ -216,18 +216,18 @@ void TwoPhaseReplica::check_invariants() const {
 // --- backups -------------------------------------------------------------------------------------
 
 /// The head is that of a founder that has never run.
-void TwoPhaseReplica::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+void TwoPhaseReplica::write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) {
   TwoPhaseReplica founder{state.founders.front(), state.founders, {}};
   Configured founders = founder.changes_.configured();
   founders.now.feature_level = state.feature_level;
   founder.changes_.recover(founders);
   check(founder.open_snapshot());
   while (founder.next_chunk_ == Chunk::head) {
-    on_piece(founder.next_chunk());
+    on_chunk(founder.next_chunk());
   }
   state.write_store(
-      [&](ByteView items) { on_piece(Bytes(1, static_cast<char>(Chunk::items)).append(items)); });
-  on_piece(Bytes(1, static_cast<char>(Chunk::end)));
+      [&](ByteView items) { on_chunk(Bytes(1, static_cast<char>(Chunk::items)).append(items)); });
+  on_chunk(Bytes(1, static_cast<char>(Chunk::end)));
 }
 
 std::optional<std::size_t> TwoPhaseReplica::apply_undecided() {

@@ -5,7 +5,7 @@
 #include "common/core/check.h"
 #include "common/core/random.h"
 #include "common/replica/members/fresh_id.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
@@ -64,7 +64,7 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
 }
 
 void TwoPhaseReplica::start(Instant now, Effects& out) {
-  if (identity_.see_feature_level(changes_.promised_level())) {
+  if (identity_.on_feature_level(changes_.promised_level())) {
     return;  // a promised list may be valid by now
   }
   process_id_ = fresh_id(random_, now);
@@ -95,10 +95,10 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
   participant_.catch_up(now, out);
   lease_.set_time(now);
   if (message.empty()) {
-    return note_malformed(from, out);
+    return log_malformed(from, out);
   }
-  if (const auto introduction = wire::introduction_in(message)) {
-    return on_introduction(now, from, *introduction, out);
+  if (const auto handshake = wire::handshake_in(message)) {
+    return on_handshake(now, from, *handshake, out);
   }
   if (const auto signal = wire::link_signal_in(message)) {
     return on_link_signal(now, from, *signal);
@@ -151,7 +151,7 @@ void TwoPhaseReplica::for_each_item(Instant now, NodeId from, MessageKind kind, 
                                     Effects& out, OnItem on_item) {
   const std::optional<ListView> message = list_in(body);
   if (!message) {
-    return note_malformed(from, out);
+    return log_malformed(from, out);
   }
   // A forwarded update is no promise, so it is valid under any list.
   constexpr bool is_forward = std::is_same_v<Item, Forward> || std::is_same_v<Item, ForwardReply>;
@@ -167,7 +167,7 @@ void TwoPhaseReplica::for_each_item(Instant now, NodeId from, MessageKind kind, 
     wire::FieldReader reader{*bytes};
     Item::fields(item, reader);
     if (!reader.good()) {
-      return note_malformed(from, out);
+      return log_malformed(from, out);
     }
     if constexpr (std::is_same_v<Item, Transaction>) {
       item.encoded = bytes->size() <= kept_encoding_bytes_max ? *bytes : ByteView{};
@@ -179,7 +179,7 @@ void TwoPhaseReplica::for_each_item(Instant now, NodeId from, MessageKind kind, 
 void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView body,
                             Effects& out) {
   if (is_about_members(kind)) {
-    return route_about_members(now, from, kind, body) ? void() : note_malformed(from, out);
+    return route_about_members(now, from, kind, body) ? void() : log_malformed(from, out);
   }
   if (changes_.now().find(from) == nullptr) {
     return;
@@ -192,7 +192,7 @@ void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView
       return for_each_item<Transaction>(
           now, from, kind, body, out, [&](const Header&, Transaction& transaction) {
             if (!is_well_formed(from, transaction)) {
-              note_malformed(from, out);
+              log_malformed(from, out);
             } else if (alive_.participant) {
               participant_.on_prepare(now, std::move(transaction), out);
             }
@@ -205,7 +205,7 @@ void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView
       return for_each_item<Decision>(
           now, from, kind, body, out, [&](const Header&, const Decision& decision) {
             if (!is_member(decision.txn.coordinator)) {
-              note_malformed(from, out);
+              log_malformed(from, out);
             } else if (alive_.participant && decision.txn.coordinator != self_) {
               participant_.on_decision(now, decision, out);
             }
@@ -244,7 +244,7 @@ void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView
     default:
       break;
   }
-  note_malformed(from, out);
+  log_malformed(from, out);
 }
 
 void TwoPhaseReplica::on_header(Instant now, NodeId from, MessageKind kind, const Header& header) {
@@ -271,7 +271,7 @@ void TwoPhaseReplica::on_vote(Instant now, NodeId from, const Vote& vote, Effect
 
 void TwoPhaseReplica::on_inquiry(Instant now, NodeId from, const TxnId& txn, Effects& out) {
   if (!is_member(txn.coordinator)) {
-    note_malformed(from, out);
+    log_malformed(from, out);
   } else if (txn.coordinator != self_) {
     // The Prepare may still be arriving here. An answer would refuse it, and abort the transaction.
     if (alive_.participant &&
@@ -315,15 +315,15 @@ void TwoPhaseReplica::on_heartbeat(Instant now, NodeId from, const Heartbeat& he
   const bool comparable = heartbeat.applied == state.applied() && participant_.prepared() == 0;
   if (comparable && heartbeat.checksum != state.checksum() && alarm_due(now, from)) {
     suspect(from);
-    note(out, options_.note_level, Level::error, participant_role, "divergence",
-         [&](wire::LogFields& fields) {
-           fields.add("from", from.value).add("applied", heartbeat.applied);
-         });
+    log_event(out, options_.log_level, Level::error, participant_role, "divergence",
+              [&](wire::LogFields& fields) {
+                fields.add("from", from.value).add("applied", heartbeat.applied);
+              });
   }
   if (heartbeat.presumes_commit != (options_.presumed == Presumed::commit) &&
       alarm_due(now, from)) {
-    note(out, options_.note_level, Level::error, coordinator_role, "presumptions_differ",
-         [&](wire::LogFields& fields) { fields.add("from", from.value); });
+    log_event(out, options_.log_level, Level::error, coordinator_role, "presumptions_differ",
+              [&](wire::LogFields& fields) { fields.add("from", from.value); });
   }
 }
 
@@ -365,9 +365,9 @@ bool TwoPhaseReplica::is_well_formed(NodeId from, const Transaction& transaction
                                     &two_phase::Part::key) == transaction.parts.end();
 }
 
-void TwoPhaseReplica::note_malformed(NodeId from, Effects& out) const {
-  note(out, options_.note_level, Level::warn, participant_role, "malformed",
-       [&](wire::LogFields& fields) { fields.add("from", from.value); });
+void TwoPhaseReplica::log_malformed(NodeId from, Effects& out) const {
+  log_event(out, options_.log_level, Level::warn, participant_role, "malformed",
+            [&](wire::LogFields& fields) { fields.add("from", from.value); });
 }
 
 // --- different data ------------------------------------------------------------------------------
@@ -376,7 +376,7 @@ std::vector<DataDigest> TwoPhaseReplica::digests() const {
   return digest_ ? std::vector{*digest_} : std::vector<DataDigest>{};
 }
 
-void TwoPhaseReplica::see_verdict(Instant /*now*/, DataVerdict verdict, Effects& /*out*/) {
+void TwoPhaseReplica::on_verdict(Instant /*now*/, DataVerdict verdict, Effects& /*out*/) {
   const bool compared = compares_data();
   verdict_ = verdict;
   if (compares_data() != compared && !is_out()) {
@@ -451,7 +451,7 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
     outbox_.heartbeat(heartbeat());
     if (const Duration round_trip = outbox_.slack().own_round_trip(); round_trip > Duration{}) {
       for (const NodeId peer : outbox_.peers()) {
-        outbox_.tell_at_once(peer, slow_link_report(round_trip));
+        outbox_.send_at_once(peer, slow_link_report(round_trip));
       }
     }
   }
@@ -491,9 +491,9 @@ Header TwoPhaseReplica::header() const {
 }
 
 /// The other replicas are told at once.
-void TwoPhaseReplica::see_room(bool has_room) {
-  peer_health_.set_disk_space(self_, has_room);
-  participant_.set_disk_space(has_room);
+void TwoPhaseReplica::set_has_space(bool has_disk_space) {
+  peer_health_.set_disk_space(self_, has_disk_space);
+  participant_.set_disk_space(has_disk_space);
   if (!is_out()) {
     heartbeat_at_ = Instant{};
   }

@@ -58,7 +58,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;
   void request(Instant now, RequestId id, const Command& command, Effects& out) override;
   void tick(Instant now, Effects& out) override;
-  void see_room(bool has_room) override;
+  void set_has_space(bool has_disk_space) override;
   Instant wake_at() const override;
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
@@ -89,12 +89,12 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
 
   std::vector<DataDigest> digests() const override;
   Suspicion suspicion() const override { return suspicion_; }
-  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  void on_verdict(Instant now, DataVerdict verdict, Effects& out) override;
   /// Whether the replicas compare all their data. Meanwhile no transaction begins.
   bool compares_data() const { return verdict_ >= DataVerdict::questioned; }
 
   /// Passes on the snapshot with which a founder of a restored cluster starts.
-  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
+  static void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk);
   /// Takes the place of start() in the backup of a stopped replica: see Participant. Returns
   /// nothing if the store is only a part of another replica's.
   std::optional<std::size_t> apply_undecided();
@@ -165,13 +165,13 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   void queue_for_flush(Effects of_identity);
   void start_disk(Instant now);
   void tick_disk(Instant now);
-  void note_lost_disk(NodeId of, NodeId from, Effects& out) const;
+  void log_lost_disk(NodeId of, NodeId from, Effects& out) const;
   void compare_processes(Instant now, NodeId from, const Heartbeat& heartbeat, Effects& out);
   void leave_if_older_copy(Instant now, NodeId from, const Heartbeat& heartbeat, Effects& out);
   void begin_process();
   ProcessOfNode own_process() const;
   void abandon_disk(Instant now, NodeId from, Effects& out);
-  void on_introduction(Instant now, NodeId from, const Introduction& introduction, Effects& out);
+  void on_handshake(Instant now, NodeId from, const Handshake& handshake, Effects& out);
   bool route_about_members(Instant now, NodeId from, MessageKind kind, ByteView body);
   void on_lease(Instant now, NodeId from, MessageKind kind, const LeaseMessage& message);
   void on_snapshot_chunk(NodeId from, const SnapshotChunk& chunk);
@@ -185,7 +185,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   void crash_coordinator();
   Heartbeat heartbeat() const;
   /// Whether this replica waits for a member list that names its disk.
-  bool is_out() const { return identity_.standing() == DiskStanding::waiting; }
+  bool is_out() const { return identity_.state() == DiskMemberState::waiting; }
   /// Whether the data has a feature level that this program lacks, or is damaged. Then the replica
   /// does nothing.
   bool is_halted() const {
@@ -203,7 +203,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   Header header() const;
   bool is_member(NodeId node) const;
   bool is_well_formed(NodeId from, const Transaction& transaction) const;
-  void note_malformed(NodeId from, Effects& out) const;
+  void log_malformed(NodeId from, Effects& out) const;
 
   const NodeId self_;
   const TwoPhaseOptions options_;

@@ -89,7 +89,7 @@ void TwoPhaseReplica::execute(Instant now, RequestId id, const Command& command,
   lease_.set_time(now);
   if (!can_take(command)) {
     if (must_wait(command) && early_.size() < early_requests_max) {
-      early_.push_back({now + options_.request_patience, id, command});
+      early_.push_back({now + options_.request_timeout, id, command});
     } else {
       refuse_early(id, out);
     }

@@ -7,7 +7,7 @@ namespace kv::two_phase {
 void Denials::add(Instant now, const std::vector<TxnId>& aborted, const Asker& asker, Reply reply) {
   check_at_ = waiting_.empty() ? now + options_.resend_after : check_at_;
   waiting_[++last_number_] = {.denial = {asker, std::move(reply), aborted},
-                              .until = now + options_.denial_patience,
+                              .until = now + options_.denial_timeout,
                               .acks_missing = aborted.size() * outbox_.peers().size()};
   for (const TxnId& txn : aborted) {
     outbox_.abort_for_certain(txn);

@@ -34,19 +34,19 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
     out.answers.push_back({id, {Status::unavailable, {}, "too many updates wait for their home"}});
     return;
   }
-  const auto [place, fresh] = waiting_.try_emplace(id);
+  const auto [entry, fresh] = waiting_.try_emplace(id);
   check(fresh);
-  Waiting& waiting = place->second;
+  Waiting& waiting = entry->second;
   waiting.id = id;
   waiting.forward.command = command;
   waiting.to = to;
   waiting.began = now;
-  waiting.deadline = now + options_.forward_patience;
+  waiting.deadline = now + options_.forward_timeout;
   waiting_bytes_ += bytes_of(command);
   if (ready_.contains(to)) {
     send_copy(now, waiting);
   }
-  if (options_.note_level <= Level::debug) {
+  if (options_.log_level <= Level::debug) {
     out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command, "to", to)});
   }
   dues_.push_back({now + options_.forward_again_after, id});
@@ -73,7 +73,7 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   if (waiting.to != from) {
     return;
   }
-  if (options_.note_level <= Level::debug) {
+  if (options_.log_level <= Level::debug) {
     out.notes.push_back(
         {Level::debug, wire::hop_fields("forward_reply", waiting.forward.command, "from", from)});
   }
@@ -221,7 +221,7 @@ void Forwards::tick(Instant now, Effects& out) {
     Waiting& waiting = found->second;
     if (outbox_.is_delayed(now, waiting.to, waiting.began, options_.silence)) {
       // The update or its Prepare is still under way, and the votes come after that.
-      const Duration rest = options_.forward_patience - options_.silence;
+      const Duration rest = options_.forward_timeout - options_.silence;
       waiting.deadline = std::max(waiting.deadline, now + rest);
     }
     if (outbox_.slack().passed(now) >= waiting.deadline) {

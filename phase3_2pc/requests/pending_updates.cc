@@ -34,7 +34,7 @@ bool PendingUpdates::join(Instant now, const Asker& asker, const Command& comman
   if (update.repeats.size() >= repeats_max || !is_copy_of(command, update.command)) {
     return false;
   }
-  update.repeats.push_back({.asker = asker, .deadline = now + options_.request_patience});
+  update.repeats.push_back({.asker = asker, .deadline = now + options_.request_timeout});
   deadlines_.push_back({update.repeats.back().deadline, update.ticket});
   // The next transaction is for the newest copy, because its asker waits longest. So an update
   // keeps its age for as long as its client repeats it.
@@ -50,7 +50,7 @@ PendingUpdate& PendingUpdates::add(Instant now, const Asker& asker, const Comman
   const Ticket ticket = ++last_ticket_;
   PendingUpdate& update = updates_[ticket];
   update.ticket = ticket;
-  update.request = {.asker = asker, .deadline = now + options_.request_patience};
+  update.request = {.asker = asker, .deadline = now + options_.request_timeout};
   update.command = command;
   update.age = age;
   update.arrived = now;

@@ -20,7 +20,7 @@ void ReadLease::renew(Instant now, std::uint64_t disk) {
   renew_at_ = now + (now < held_until_ ? options_.pulse_every : options_.join_pulse_every);
   const LeaseMessage request{.disk = disk, .process = process_, .asked = now};
   for (const NodeId peer : outbox_.peers()) {
-    outbox_.tell_at_once(peer, encode_as(MessageKind::lease_request, request));
+    outbox_.send_at_once(peer, encode_as(MessageKind::lease_request, request));
   }
 }
 
@@ -69,7 +69,7 @@ Instant ReadLease::end_under(const DisksOfCluster& list) const {
 void ReadLease::grant(Instant now, NodeId to, const LeaseMessage& request, std::uint64_t disk) {
   granted_at_[to] = now;
   const LeaseMessage granted{.disk = disk, .process = request.process, .asked = request.asked};
-  outbox_.tell_at_once(to, encode_as(MessageKind::lease_grant, granted));
+  outbox_.send_at_once(to, encode_as(MessageKind::lease_grant, granted));
 }
 
 bool ReadLease::is_granted_to(Instant now, NodeId node) const {

@@ -135,7 +135,7 @@ void UpdateScheduler::begin_round(Instant now, Effects& out) {
 void UpdateScheduler::begin(Instant now, PendingUpdate& update, Effects& out) {
   CommittedState::Plan plan = participant_.plan(update.command);
   if (plan.is_repetition) {
-    note_repetition(out, options_.note_level, update.command.origin);
+    log_repetition(out, options_.log_level, update.command.origin);
   }
   if (auto reply = reply_without_transaction(now, update, plan)) {
     participant_.release(now, update.ticket, out);
@@ -145,7 +145,7 @@ void UpdateScheduler::begin(Instant now, PendingUpdate& update, Effects& out) {
       coordinator_.begin(now, update.ticket, transaction_of(update, plan), update.request.deadline);
   update.txn = transaction.id;
   update.reply = std::move(plan.reply);
-  note_begin(out, options_.note_level, transaction, now - update.arrived);
+  log_begin(out, options_.log_level, transaction, now - update.arrived);
 }
 
 /// The reply if the update needs no transaction, or if none should begin.

@@ -13,7 +13,7 @@ bool WaitingReads::add_get(Instant now, RequestId id, const Command& command) {
   }
   const Bytes key = item_key(0, command.key);
   gets_[key].push_back({now, id, command});
-  get_dues_.push_back({now + options_.read_patience, id, key});
+  get_dues_.push_back({now + options_.read_timeout, id, key});
   ++gets_waiting_;
   return true;
 }
@@ -23,7 +23,7 @@ bool WaitingReads::add_scan(Instant now, RequestId id, const Command& command, s
   if (is_full()) {
     return false;
   }
-  scans_.push_back({now + options_.read_patience, {now, id, command}, promised, last});
+  scans_.push_back({now + options_.read_timeout, {now, id, command}, promised, last});
   return true;
 }
 

@@ -12,7 +12,7 @@ void Coordinator::start(Instant now, std::uint64_t boot_above) {
   boot_ = std::max(boot_, boot_above) + 1;
   boot_durable_ = false;
   outbox_.record_booted(boot_);
-  outbox_.tell_self_when_durable({boot_, 0});
+  outbox_.send_to_self_when_durable({boot_, 0});
   if (outbox_.peers().empty()) {
     recovered_.clear();  // no member needs to be told
   }

@@ -118,7 +118,7 @@ void Coordinator::repeat_prepare(Instant now, Entry& entry) {
 /// A slow link or a busy replica extends the timeout for votes.
 std::optional<Coordinator::AbortReason> Coordinator::overdue_vote(Instant now, const Entry& entry) {
   const Instant passed = outbox_.slack().passed(now);
-  const bool timed_out = passed - entry.begun >= options_.vote_patience;
+  const bool timed_out = passed - entry.begun >= options_.vote_timeout;
   if (!timed_out && passed < entry.deadline) {
     return std::nullopt;
   }
@@ -139,18 +139,18 @@ Instant Coordinator::wake_at() const {
 void Coordinator::report_vote(Instant now, const Entry& entry, NodeId from, VoteValue vote,
                               Effects& out) const {
   if (vote != VoteValue::yes) {
-    return note_no_vote(out, options_.note_level, entry.transaction, from, vote);
+    return log_no_vote(out, options_.log_level, entry.transaction, from, vote);
   }
   Tally votes = entry.votes;
   votes.add(from, participants());
   const Duration took = votes.has_all(participants()) ? now - entry.begun : Duration{};
-  note_vote(out, options_.note_level, entry.transaction, from, true, took);
+  log_vote(out, options_.log_level, entry.transaction, from, true, took);
 }
 
 /// The entry gives up its changes, since the record and the participants have them.
 void Coordinator::report_decided(Entry& entry, Effects& out) {
   --undecided_;
-  note_decision(out, options_.note_level, entry.transaction, true);
+  log_decision(out, options_.log_level, entry.transaction, true);
   entry.transaction.parts = {};
 }
 
@@ -162,7 +162,7 @@ void Coordinator::report_commit(const TxnId& txn) const {
 /// Moves the transaction into the result, for a retry or an answer. The entry keeps only its ID.
 Aborted Coordinator::report_abort(Entry& entry, AbortReason reason, Effects& out) {
   --undecided_;
-  note_decision(out, options_.note_level, entry.transaction, false);
+  log_decision(out, options_.log_level, entry.transaction, false);
   witness_.decided(self_, entry.id(), false);
   return {.ticket = entry.ticket,
           .transaction = std::exchange(entry.transaction, {.id = entry.id()}),

@@ -60,7 +60,7 @@ VoteValue Participant::choose_vote(Instant now, Held& held, Effects& out) {
     return VoteValue::withdrawn;
   }
   held.number = ++last_promised_;
-  note_prepared(out, options_.note_level, held.transaction);
+  log_prepared(out, options_.log_level, held.transaction);
   return VoteValue::yes;
 }
 
@@ -129,7 +129,7 @@ void Participant::report_outcome(Instant now, const Held& held, bool commit, Eff
   if (held.transaction.asker.node == self_) {
     forwards_.on_outcome(held.transaction.asker, commit, held.transaction.reply(), out);
   }
-  note_outcome(out, options_.note_level, held.transaction, commit, now - held.since);
+  log_outcome(out, options_.log_level, held.transaction, commit, now - held.since);
 }
 
 }  // namespace kv::two_phase

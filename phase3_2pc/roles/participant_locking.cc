@@ -24,7 +24,7 @@ Participant::Participant(NodeId self, const TwoPhaseOptions& options, Forwards& 
 void Participant::become_uncertain(Held& held) {
   held.claim.prepared = true;
   ++prepared_;
-  state_->see(held.transaction);
+  state_->observe(held.transaction);
 }
 
 void Participant::release_locks(Instant now, const TxnId& txn, Effects& out) {
@@ -79,15 +79,15 @@ void Participant::apply_own(Ticket ticket, const Transaction& transaction) {
 
 Participant::Held& Participant::lock_recovered(Transaction&& transaction) {
   const TxnId txn = transaction.id;
-  coordinators_.see(txn);
+  coordinators_.observe(txn);
   auto held = std::make_unique<Held>(std::move(transaction));
   LockChanges changes;
   // A promised transaction had its locks, so it gets them again.
   check(locks_.take(held->claim, changes) == LockTable::Verdict::granted);
   witness_.touched(self_, held->claim.keys);
-  const auto [place, is_new] = held_.emplace(txn, std::move(held));
+  const auto [entry, is_new] = held_.emplace(txn, std::move(held));
   check(is_new);
-  return *place->second;
+  return *entry->second;
 }
 
 void Participant::unlock_recovered(const TxnId& txn) {

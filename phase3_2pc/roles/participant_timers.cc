@@ -69,8 +69,8 @@ bool Participant::count_timeout(Instant now, Held& held, Effects& out) {
   // The first timeout in doubt is logged, and then every eighth one.
   const bool is_eighth = earlier % inquiry_backoff == timeouts_before_doubt;
   if (is_eighth) {
-    note_in_doubt(out, options_.note_level, held.transaction, held.claim.keys.front(),
-                  now - held.since);
+    log_in_doubt(out, options_.log_level, held.transaction, held.claim.keys.front(),
+                 now - held.since);
   }
   // After 8 inquiries, send only every eighth one.
   return earlier <= inquiry_backoff || is_eighth;

@@ -41,7 +41,7 @@ std::vector<host::ReplicaGauge> gauges() {
       gauge("lost_disk",
             "1 if this replica is no member: it lost its disk, was removed, or is not added yet.",
             [](const TwoPhaseReplica& replica) {
-              return replica.identity().standing() == DiskStanding::waiting;
+              return replica.identity().state() == DiskMemberState::waiting;
             }),
       gauge("applied", "Transactions applied since the first start.",
             [](const TwoPhaseReplica& replica) { return replica.participant().state().applied(); }),
@@ -75,7 +75,7 @@ kv::rpc::ReplicaProgram quintet::two_phase_program() {
   const auto make = [=](const kv::rpc::ReplicaSettings& settings) {
     kv::two_phase::TwoPhaseOptions options = kv::two_phase::options_of(*choices);
     options.seed = settings.seed;
-    options.note_level = settings.note_level;
+    options.log_level = settings.log_level;
     options.feature_level_max = settings.feature_level_max;
     auto replica =
         std::make_unique<kv::two_phase::TwoPhaseReplica>(settings.self, settings.nodes, options);

@@ -58,7 +58,7 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   two_phase::TwoPhaseOptions options = two_phase::options_of(choices);
-  options.note_level = program.writes_logs() ? Level::debug : Level::info;
+  options.log_level = program.writes_logs() ? Level::debug : Level::info;
   const auto make = [&options](sim::Features features) {
     return two_phase::make_simulated_two_phase(
         features.has(sim::Feature::commands) ? two_phase::with_eager_sharing(options) : options,

@@ -8,7 +8,7 @@
 #include "common/core/hash.h"
 #include "common/sim/machine/older_copies.h"
 #include "common/sim/operator/operated_protocol.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
 namespace kv::two_phase {
@@ -16,7 +16,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr Duration change_patience = milliseconds{500};
+constexpr Duration change_timeout = milliseconds{500};
 
 /// In a run with an operator, some processes have limits so small that clients reach them.
 TwoPhaseOptions with_drawn_limits(TwoPhaseOptions options) {
@@ -40,7 +40,7 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
       : OperatedProtocol(operated), options_(options) {
     options_.witness = this;
     options_.listen = milliseconds{10};  // because a run lasts seconds
-    options_.change_patience = change_patience;
+    options_.change_timeout = change_timeout;
     options_.open_bytes_max = 64 * 1024;  // because values are short
   }
 
@@ -54,13 +54,13 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
         self, flags.nodes, has_drawn_limits() ? with_drawn_limits(options_) : options_);
   }
 
-  void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
-    TwoPhaseReplica::write_first_snapshot(state, on_piece);
-    const auto note = [this](ByteView key, ByteView value, Revision) {
+  void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) override {
+    TwoPhaseReplica::write_first_snapshot(state, on_chunk);
+    const auto record_entry = [this](ByteView key, ByteView value, Revision) {
       value_hashes_[Bytes{key}] = hash_of(value) | 1;
     };
-    state.read_backup([&note](ByteView piece) {
-      kv::check(read_snapshot_piece(piece, note, [](ByteView) { return true; }));
+    state.read_backup([&record_entry](ByteView chunk) {
+      kv::check(read_snapshot_chunk(chunk, record_entry, [](ByteView) { return true; }));
     });
   }
 
@@ -85,7 +85,7 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
   std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const override {
     const auto& own = static_cast<const TwoPhaseReplica&>(replica);
     const DisksOfCluster& list = own.changes().now();
-    const bool joins = list.cluster == 0 && own.identity().standing() == DiskStanding::waiting;
+    const bool joins = list.cluster == 0 && own.identity().state() == DiskMemberState::waiting;
     return joins ? std::vector<DisksOfCluster>{} : std::vector{list};
   }
   bool needs_majority() const override { return false; }
@@ -222,7 +222,7 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
     return found;
   }
   const auto* replica = static_cast<const TwoPhaseReplica*>(replicas[stepped.value - 1]);
-  const bool waits = replica != nullptr && replica->identity().standing() == DiskStanding::waiting;
+  const bool waits = replica != nullptr && replica->identity().state() == DiskMemberState::waiting;
   if (waits) {
     restarted_.insert(stepped);  // so that all keys of its copy are checked
   }

@@ -20,7 +20,7 @@ AcceptorRecovery::AcceptorRecovery(NodeId self, const std::vector<NodeId>& membe
     : self_(self), members_(members), options_(options), boot_(boot), told_(members.size()) {
   if (options.acceptor == AcceptorMemory::diskless) {
     boots_.resize(members.size());
-    boots_[place_of(self, members)] = boot;
+    boots_[index_of_member(self, members)] = boot;
   }
 }
 
@@ -64,19 +64,19 @@ void AcceptorRecovery::tick(Instant now, RoleOutput& output) {
 }
 
 void AcceptorRecovery::on_tell(NodeId from, const RecoverTell& tell, RoleOutput& output) {
-  const std::size_t place = place_of(from, members_);
+  const std::size_t index = index_of_member(from, members_);
   if (tell.boot != boot_ || tell.boots.size() != boots_.size()) {
     return;
   }
   merge(tell.boots);
-  if (!boots_.empty() && tell.boots[place] < boots_[place]) {
+  if (!boots_.empty() && tell.boots[index] < boots_[index]) {
     return;  // the sender has crashed since it answered
   }
-  Told& told = told_[place];
+  Told& told = told_[index];
   if (told.complete || tell.from != told.next) {
     return;
   }
-  told.boot = boots_.empty() ? 0 : tell.boots[place];
+  told.boot = boots_.empty() ? 0 : tell.boots[index];
   promised_ = std::max(promised_, tell.promised);
   floor_ = std::max(floor_, tell.floor);
   for (const Proposal& proposal : tell.accepted) {
@@ -118,15 +118,15 @@ void AcceptorRecovery::say_what_it_waits_for(Instant now, RoleOutput& output) {
     return;
   }
   say_at_ = now + say_every;
-  output.note(Level::warn,
-              event_of("acceptor", "remembers_nothing")
-                  .add("told_by", told_all())
-                  .add("needs", majority(members_.size()))
-                  .add("why",
-                       "it has no stable storage, and asks the others what it promised. If no "
-                       "majority remembers it, the cluster is lost: stop it, and start again "
-                       "on empty directories")
-                  .text());
+  output.log_event(Level::warn,
+                   event_of("acceptor", "remembers_nothing")
+                       .add("told_by", told_all())
+                       .add("needs", majority(members_.size()))
+                       .add("why",
+                            "it has no stable storage, and asks the others what it promised. If no "
+                            "majority remembers it, the cluster is lost: stop it, and start again "
+                            "on empty directories")
+                       .text());
 }
 
 void AcceptorRecovery::digest_to(Bytes& out) const {

@@ -25,7 +25,7 @@
 namespace kv::paxos {
 
 /// The position of `node` in the member list, and so in a crash vector.
-inline std::size_t place_of(NodeId node, const std::vector<NodeId>& members) {
+inline std::size_t index_of_member(NodeId node, const std::vector<NodeId>& members) {
   return static_cast<std::size_t>(std::ranges::find(members, node) - members.begin());
 }
 

@@ -68,7 +68,7 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
         std::make_unique<OutgoingSnapshot>(*state.machine, applied, std::move(head), id, to, now);
     has_receiver_begun_ = false;
     readers_[to] = {.from = applied + 1};
-    output.note(
+    output.log_event(
         Level::info,
         event_of("learner", "image_lent").add("to", to.value).add("slot", applied.value).text());
   }

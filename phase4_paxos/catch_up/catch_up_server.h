@@ -26,7 +26,7 @@ class CatchUpServer {
  public:
   CatchUpServer(NodeId self, const PaxosOptions& options)
       : self_(self),
-        timeout_(options.image_patience),
+        timeout_(options.snapshot_transfer_timeout),
         election_min_(options.election_min),
         learned_bytes_max_(options.learned_bytes_max) {}
 

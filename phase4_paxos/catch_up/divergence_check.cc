@@ -34,11 +34,11 @@ void DivergenceCheck::compare(Slot at, std::uint64_t checksum, const SlotLog& lo
   const std::uint64_t ours = log[at].checksum;
   if (ours != checksum) {
     diverged_ = true;
-    output.note(Level::error, event_of("learner", "divergence")
-                                  .add("slot", at.value)
-                                  .add("checksum", ours)
-                                  .add("leaders", checksum)
-                                  .text());
+    output.log_event(Level::error, event_of("learner", "divergence")
+                                       .add("slot", at.value)
+                                       .add("checksum", ours)
+                                       .add("leaders", checksum)
+                                       .text());
   }
 }
 
@@ -69,11 +69,11 @@ void DivergenceCheck::compare(NodeId from, const Learned& learned, const SlotLog
 
 void DivergenceCheck::stop_contradicted(NodeId from, Slot slot, RoleOutput& output) {
   if (!std::exchange(diverged_, true)) {
-    output.note(Level::error, event_of("learner", contradicted_event)
-                                  .add("from", from.value)
-                                  .add("slot", slot.value)
-                                  .add("why", why_contradicted)
-                                  .text());
+    output.log_event(Level::error, event_of("learner", contradicted_event)
+                                       .add("from", from.value)
+                                       .add("slot", slot.value)
+                                       .add("why", why_contradicted)
+                                       .text());
   }
 }
 

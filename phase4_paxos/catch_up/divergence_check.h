@@ -36,7 +36,7 @@ class DivergenceCheck {
   bool check_feature_level(const Configurations& configurations);
 
   /// From now on the majority decides, and compare() stops nobody: see Audited.
-  void see_verdict(DataVerdict verdict) { verdict_ = verdict; }
+  void on_verdict(DataVerdict verdict) { verdict_ = verdict; }
 
   bool diverged() const { return diverged_; }
   /// Whether other learners may get this state.

@@ -133,10 +133,10 @@ void LeadershipTransfer::begin_ballot(const Ballot& ballot, RoleOutput& output) 
 
 void LeadershipTransfer::log(const char* event, Level level, const Ballot& ballot,
                              RoleOutput& output) const {
-  output.note(level, event_of("proposer", event)
-                         .add("ballot", to_text(ballot))
-                         .add("to", successor_.value)
-                         .text());
+  output.log_event(level, event_of("proposer", event)
+                              .add("ballot", to_text(ballot))
+                              .add("to", successor_.value)
+                              .text());
 }
 
 // --- the successor -------------------------------------------------------------------------------

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/kv/failure_reason.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase4_paxos/messages.h"
 
 namespace kv::paxos {
@@ -41,7 +41,7 @@ void MemberRequests::ask(Instant now, RequestId id, const MemberChange& change,
     return output.answer(id, {.status = Status::bad_request, .why = std::string{*why}});
   }
   std::vector<Answer> answers;
-  if (request_.ask(now, options_.command_patience, id, change, answers)) {
+  if (request_.ask(now, options_.command_timeout, id, change, answers)) {
     waits_for_ = error_of(FailureReason::node_is_silent, "its proposer");
     awaits_proposer_ = has_asked_ = false;
     check_at_ = now;
@@ -64,7 +64,7 @@ void MemberRequests::tick(Instant now, const DiskIdentity& identity, NodeId lead
                is_here ? waits_for_ : why_not_leading(leader), output);
   }
   for (const NodeId node : request_.take_questions(now, identity)) {
-    output.send_after_sync(node, wire::encode_introduction(identity.question()));
+    output.send_after_sync(node, wire::encode_handshake(identity.question()));
   }
   awaits_proposer_ = has_asked_ = true;
   output.send_before_sync(output.self(),

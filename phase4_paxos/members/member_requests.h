@@ -20,7 +20,7 @@ class MemberRequests {
   explicit MemberRequests(const PaxosOptions& options) : options_(options) {}
 
   /// The request `id` gets its answer when the change is refused or done, when this replica
-  /// does not lead, or when options.command_patience ends.
+  /// does not lead, or when options.command_timeout ends.
   void ask(Instant now, RequestId id, const MemberChange& change, RoleOutput& output);
   /// `leader`: the current leader, or 0.
   void tick(Instant now, const DiskIdentity& identity, NodeId leader, RoleOutput& output);

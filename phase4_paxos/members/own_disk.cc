@@ -33,12 +33,12 @@ void OwnDisk::learn(const Configurations& configurations, Slot applied) {
   WiredDiskIdentity::learn(configurations.disks(applied), output_.effects());
 }
 
-void OwnDisk::hear(Instant now, NodeId from, const Introduction& introduction) {
-  const bool of_ours = introduction.list.cluster == identity().introduction().list.cluster;
-  if (introduction.standing == DiskStanding::member && of_ours) {
-    members_disks_[from] = introduction.disk;
+void OwnDisk::hear(Instant now, NodeId from, const Handshake& handshake) {
+  const bool of_ours = handshake.list.cluster == identity().handshake().list.cluster;
+  if (handshake.state == DiskMemberState::member && of_ours) {
+    members_disks_[from] = handshake.disk;
   }
-  on_introduction(now, from, introduction, output_.effects());
+  on_handshake(now, from, handshake, output_.effects());
 }
 
 /// Returns 0 if the voter's disk is not known.

@@ -29,7 +29,7 @@ class OwnDisk final : private WiredDiskIdentity {
                           {.silent_at_start = std::chrono::milliseconds{400},
                            .mark_after = mark_after,
                            .feature_level_max = feature_level_max},
-                          output.note_level()),
+                          output.log_level()),
         output_(output) {}
 
   void recover(const DiskRecord& stored);
@@ -39,18 +39,18 @@ class OwnDisk final : private WiredDiskIdentity {
   }
   /// The voters after `applied`, according to this replica's log.
   void learn(const Configurations& configurations, Slot applied);
-  void hear(Instant now, NodeId from, const Introduction& introduction);
+  void hear(Instant now, NodeId from, const Handshake& handshake);
   void tick(Instant now) { WiredDiskIdentity::tick(now, output_.effects()); }
   void disown(std::uint64_t fresh) { WiredDiskIdentity::disown(fresh, output_.effects()); }
   using WiredDiskIdentity::add_missed_members;
-  using WiredDiskIdentity::see_write;
+  using WiredDiskIdentity::on_write;
   using WiredDiskIdentity::wake_at;
 
   /// Whether this disk's acceptor may vote, and as which incarnation: see Voter.
   bool votes() const { return voted_ != 0 && voted_ == disk(); }
   std::uint64_t incarnation() const { return incarnation_; }
   /// Whether the disk is neither a member's nor a founder's. Then the replica must not serve.
-  bool waits() const { return standing() == DiskStanding::waiting; }
+  bool waits() const { return state() == DiskMemberState::waiting; }
   /// Returns all records, as chunks of a snapshot.
   std::vector<DiskRecord> all() const;
   const DiskIdentity& identity() const { return *this; }

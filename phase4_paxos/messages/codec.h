@@ -65,8 +65,8 @@ enum class Kind : std::uint8_t {
   written,
   complete,
   verdict,
-  // The disks of replicas and members, in all protocols: common/replica/members/introduction.h.
-  introduction = 0xff,
+  // The disks of replicas and members, in all protocols: common/replica/members/handshake.h.
+  handshake = 0xff,
   // The state of a link, in all protocols: common/wire/link_signal.h.
   link_signal = 0xfe,
 };

@@ -6,7 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/replica/links/link_monitor.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase4_paxos/messages.h"
 
 namespace kv::paxos {
@@ -24,7 +24,7 @@ PaxosReplica::PaxosReplica(NodeId self, std::vector<NodeId> members, PaxosOption
       members_(sorted(std::move(members))),
       options_(options),
       random_(options.seed),
-      output_(self, options.note_level),
+      output_(self, options.log_level),
       disk_(self, members_, output_, options.mark_after, options.feature_level_max),
       frontend_(self, options_),
       member_requests_(options_) {
@@ -48,8 +48,8 @@ void PaxosReplica::receive(Instant now, NodeId from, ByteView message, Effects& 
 /// A founder must keep no chosen value and no leader's ballot yet. Its disk may still found another
 /// cluster, if the other founders are restored again.
 bool PaxosReplica::is_too_early_for(NodeId from, ByteView message) const {
-  return disk_.identity().standing() == DiskStanding::founding && from != self_ &&
-         kind_of(message) != Kind::introduction && !wire::link_signal_in(message);
+  return disk_.identity().state() == DiskMemberState::founding && from != self_ &&
+         kind_of(message) != Kind::handshake && !wire::link_signal_in(message);
 }
 
 /// Handles the messages that parts of this replica sent to each other.
@@ -132,10 +132,10 @@ void PaxosReplica::receive_at_home(Instant now, NodeId from, ByteView message) {
     member_requests_.on_told(*told, output_);
   } else if (const auto join_request = unpack<JoinRequest>(message)) {
     on_join_request(now, from, *join_request);
-  } else if (const auto introduction = wire::introduction_in(message)) {
-    disk_.hear(now, from, *introduction);
+  } else if (const auto handshake = wire::handshake_in(message)) {
+    disk_.hear(now, from, *handshake);
     leave_if_older_copy();
-    follow_disk_standing(now);
+    follow_disk_state(now);
   } else if (const auto signal = wire::link_signal_in(message)) {
     wire::answer_link_signal(from, *signal, output_.sends());
     frontend_.on_link_signal(now, from, *signal);
@@ -146,11 +146,11 @@ void PaxosReplica::receive_at_home(Instant now, NodeId from, ByteView message) {
 
 /// The learner made progress, and clients may be waiting for it.
 void PaxosReplica::on_progress(const Progress& progress) {
-  disk_.identity().see_feature_level(progress.feature_level);
+  disk_.identity().on_feature_level(progress.feature_level);
   diverged_ = diverged_ || progress.diverged;
   if (!diverged_) {
     if (progress.applied > applied_) {
-      disk_.see_write(now_);
+      disk_.on_write(now_);
     }
     applied_ = progress.applied;
     gauges_.store_bytes = progress.store_bytes;
@@ -168,7 +168,7 @@ void PaxosReplica::on_progress(const Progress& progress) {
   }
 }
 
-void PaxosReplica::see_verdict(Instant now, DataVerdict verdict, Effects& out) {
+void PaxosReplica::on_verdict(Instant now, DataVerdict verdict, Effects& out) {
   verdict_ = verdict;
   diverged_ = diverged_ || verdict == DataVerdict::damaged;
   receive(now, self_, pack(Judged{verdict}), out);
@@ -201,7 +201,7 @@ void PaxosReplica::tick(Instant now, Effects& out) {
   now_ = now;
   output_.begin(out);
   disk_.tick(now);
-  follow_disk_standing(now);
+  follow_disk_state(now);
   ask_to_join(now);
   frontend_.tick(now, output_);
   dispatch_local(now);

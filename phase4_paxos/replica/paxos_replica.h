@@ -43,7 +43,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;
   void request(Instant now, RequestId id, const Command& command, Effects& out) override;
   void tick(Instant now, Effects& out) override;
-  void see_room(bool has_room) override { has_disk_space_ = has_room; }
+  void set_has_space(bool has_disk_space) override { has_disk_space_ = has_disk_space; }
   Instant wake_at() const override;
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
@@ -77,10 +77,10 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
 
   std::vector<DataDigest> digests() const override { return digests_.all(); }
   bool has_halted() const override { return diverged_; }
-  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  void on_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
   /// Passes on the snapshot with which a founder of a restored cluster starts.
-  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
+  static void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk);
   /// For a backup of a stopped replica. Only after recover(), and in the place of start().
   Learner& recovered_learner() { return *recovering_.learner; }
 
@@ -165,7 +165,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   void start_acceptor(std::uint64_t boot);
   void start_learner(Instant now);
   void become_member(Instant now);
-  void follow_disk_standing(Instant now);
+  void follow_disk_state(Instant now);
   void leave_if_older_copy();
   bool halt_if_too_new();
   std::string why_refusing() const;

@@ -31,11 +31,11 @@ void PaxosReplica::on_voters_changed(Instant now, VotersChanged changed) {
     start_proposer(now, next_boot());
   }
   disk_.learn(configurations_, configurations_slot_);
-  follow_disk_standing(now);
+  follow_disk_state(now);
 }
 
 /// News about disks may allow this replica to vote, or forbid it to serve clients.
-void PaxosReplica::follow_disk_standing(Instant now) {
+void PaxosReplica::follow_disk_state(Instant now) {
   if (may_vote() && !voting_incarnation_ && (has_voted_ || disk_.incarnation() == 0)) {
     begin_voting(now, has_voted_ ? Voted::in_earlier_boots : Voted::never);
   } else if (may_vote() && voting_incarnation_ != disk_.incarnation()) {
@@ -102,7 +102,7 @@ void PaxosReplica::ask_to_join(Instant now) {
   output_.send_after_sync(self_, request);
   // While the disk holds the request back, the node repeats it only after this long timeout.
   // on_join_request() shortens the wait as soon as the node's own copy arrives.
-  join_request_at_ = now + options_.command_patience;
+  join_request_at_ = now + options_.command_timeout;
 }
 
 /// A node has caught up if it reports the slots that its peer had when the previous request
@@ -110,8 +110,8 @@ void PaxosReplica::ask_to_join(Instant now) {
 /// left, and only then starts the interval to the next request.
 void PaxosReplica::on_join_request(Instant now, NodeId from, const JoinRequest& request) {
   if (from != self_) {
-    return disk_.identity().applicants().see_progress(from, request.disk, request.applied.value,
-                                                      applied_.value);
+    return disk_.identity().applicants().on_progress(from, request.disk, request.applied.value,
+                                                     applied_.value);
   }
   join_request_at_ = now + options_.knock_every;
   for (const NodeId peer : peers()) {
@@ -132,12 +132,12 @@ MemberList PaxosReplica::members() const {
   };
   if (configurations_.known()) {
     for (const Voter& voter : configurations_.latest().voters) {
-      add({voter.node, voter.address, MemberStanding::voter});
+      add({voter.node, voter.address, MemberState::voter});
     }
   }
   for (const Configuration& each : configurations_.all()) {
     for (const Voter& voter : each.voters) {
-      add({voter.node, voter.address, MemberStanding::leaving});
+      add({voter.node, voter.address, MemberState::leaving});
     }
   }
   for (const Member& member : joining_) {
@@ -147,10 +147,10 @@ MemberList PaxosReplica::members() const {
   std::ranges::sort(list.members, {}, &Member::node);
   if (!configurations_.known() || disk_.waits()) {
     for (const NodeId node : members_) {
-      add({node, {}, node == self_ ? MemberStanding::joining : MemberStanding::voter});
+      add({node, {}, node == self_ ? MemberState::joining : MemberState::voter});
     }
   }
-  list.introduction = disk_.identity().introduction_with_founders();
+  list.handshake = disk_.identity().handshake_with_founders();
   list.invited = joining_;
   list.feature_level = feature_level();
   return list;
@@ -165,9 +165,9 @@ bool PaxosReplica::awaits_feature_level() const {
 std::uint64_t PaxosReplica::members_version() const {
   const std::uint64_t number = (configurations_.known() ? configurations_.latest().number + 1 : 0) +
                                disk_.identity().newest_list().version + feature_level();
-  const auto standing = static_cast<std::uint64_t>(disk_.identity().standing());
-  return (number << 32) + (configurations_.all().size() << 24) + (standing << 22) +
-         joining_version_ + disk_.identity().disks_noted();
+  const auto state = static_cast<std::uint64_t>(disk_.identity().state());
+  return (number << 32) + (configurations_.all().size() << 24) + (state << 22) + joining_version_ +
+         disk_.identity().disks_noted();
 }
 
 void PaxosReplica::change_members(Instant now, RequestId id, const MemberChange& change,

@@ -27,13 +27,13 @@ std::shared_ptr<Learner> PaxosReplica::new_learner() {
 // --- from what is durable ------------------------------------------------------------------------
 
 void PaxosReplica::restore(ByteView snapshot_chunk) {
-  disk_.identity().see_data();
+  disk_.identity().set_has_data();
   restore_into(recovering_, snapshot_chunk);
 }
 
 void PaxosReplica::recover(ByteView record) {
   if (kind_of(record) != Kind::booted) {  // a first start writes that one before the disk's ID
-    disk_.identity().see_data();
+    disk_.identity().set_has_data();
   }
   recover_into(recovering_, record);
 }
@@ -125,14 +125,14 @@ void PaxosReplica::start(Instant now, Effects& out) {
   waiting_acceptor_ = std::move(recovering_.acceptor);
   start_learner(now);
   dispatch_local(now);  // the voters, if the learner knows them
-  follow_disk_standing(now);
+  follow_disk_state(now);
   dispatch_local(now);
 }
 
 /// The learner has stopped reading at a feature level that this program does not support.
 bool PaxosReplica::halt_if_too_new() {
   if (recovering_.learner) {
-    disk_.identity().see_feature_level(recovering_.learner->feature_level());
+    disk_.identity().on_feature_level(recovering_.learner->feature_level());
   }
   diverged_ = diverged_ || disk_.identity().has_too_new_data();
   return disk_.identity().has_too_new_data();
@@ -391,11 +391,11 @@ Bytes PaxosReplica::neutral_record() const {
 
 /// The snapshot covers slot 1. So a learner that begins empty finds no value for it, and takes a
 /// snapshot.
-void PaxosReplica::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+void PaxosReplica::write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) {
   const AppliedState founders{.configurations = {state.founders, state.feature_level}};
-  on_piece(pack(Head{.boot = 0, .promised = {}, .applied = Slot{1}}, founders.head_body()));
+  on_chunk(pack(Head{.boot = 0, .promised = {}, .applied = Slot{1}}, founders.head_body()));
   StateMachine::write_first_snapshot(state,
-                                     [&](ByteView chunk) { on_piece(pack(Machine{}, chunk)); });
+                                     [&](ByteView chunk) { on_chunk(pack(Machine{}, chunk)); });
 }
 
 Bytes PaxosReplica::next_snapshot_piece() {

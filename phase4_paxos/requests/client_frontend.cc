@@ -186,7 +186,7 @@ void ClientFrontend::tick(Instant now, RoleOutput& output) {
     ask(now, output);
   }
   if (now >= check_at_) {
-    give_up(now - options_.command_patience, "there is no leader", "no majority answers", output);
+    give_up(now - options_.command_timeout, "there is no leader", "no majority answers", output);
     send_again(now, false, output);
     check_at_ = waits() ? now + options_.resend_after : never;
   }
@@ -205,13 +205,13 @@ void ClientFrontend::forward_batches(Instant now, RoleOutput& output) {
   bytes_ += message.size() - next.commands.size();
   open_bytes_ += message.size();
   if (output.notes(Level::debug)) {
-    output.note(Level::debug, event_of("desk", "forward")
-                                  .add("parcel", id.number)
-                                  .add("commands", next.command_count)
-                                  .add("to", leader_.node)
-                                  .text());
+    output.log_event(Level::debug, event_of("desk", "forward")
+                                       .add("parcel", id.number)
+                                       .add("commands", next.command_count)
+                                       .add("to", leader_.node)
+                                       .text());
   }
-  note_forwarded(batch_of(message), self_, {leader_.node}, output);
+  log_forwarded(batch_of(message), self_, {leader_.node}, output);
   output.send_before_sync({leader_.node}, message);
   open_.push_back({.message = std::move(message),
                    .requests = std::move(next.requests),
@@ -225,18 +225,18 @@ void ClientFrontend::ask(Instant now, RoleOutput& output) {
   asked_ = std::exchange(reads_, {});
   asked_->number = ++last_read_ask_;
   asked_->sent_at = now;
-  note_reads("read_query", "to", output);
+  log_reads("read_query", "to", output);
   output.send_before_sync({leader_.node}, pack(ReadAsk{boot_, asked_->number}));
 }
 
-void ClientFrontend::note_reads(const char* event, const char* side, RoleOutput& output) const {
+void ClientFrontend::log_reads(const char* event, const char* side, RoleOutput& output) const {
   if (!asked_ || !output.notes(Level::debug) || leader_.node == self_.value) {
     return;
   }
   for (const auto& read : asked_->reads) {
     for_each_command(read.command, [&](const Command& each) {
       if (wire::is_clients_read(each)) {
-        output.note(Level::debug, wire::hop_fields(event, each, side, {leader_.node}));
+        output.log_event(Level::debug, wire::hop_fields(event, each, side, {leader_.node}));
       }
     });
   }
@@ -253,7 +253,7 @@ void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
   for (Open& open : open_) {
     if (!open.requests.empty() && (all || is_lost(open))) {
       open.sent_at = now;
-      note_forwarded(batch_of(open.message), self_, {leader_.node}, output);
+      log_forwarded(batch_of(open.message), self_, {leader_.node}, output);
       // The batch before the first one may have been given up, and never take effect.
       const bool is_first = &open == &open_.front();
       output.send_before_sync(
@@ -263,7 +263,7 @@ void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
   }
   if (asked_ && (all || now - asked_->sent_at >= options_.resend_after)) {
     asked_->sent_at = now;
-    note_reads("read_query", "to", output);
+    log_reads("read_query", "to", output);
     output.send_before_sync({leader_.node}, pack(ReadAsk{boot_, asked_->number}));
   }
 }
@@ -413,7 +413,7 @@ void ClientFrontend::on_read_at(Instant now, const ReadAt& read_at, RoleOutput& 
     return;
   }
   asked_->slot = read_at.slot;
-  note_reads("read_grant", "from", output);
+  log_reads("read_grant", "from", output);
   answered_.push_back(*std::exchange(asked_, std::nullopt));
   pass_reads_to_learner(output);
 }
@@ -433,7 +433,7 @@ void ClientFrontend::pass_reads_to_learner(RoleOutput& output) {
     reads.handed = true;
     ReadNow now{.number = reads.number, .slot = reads.slot, .commands = {}};
     // The learner ends a little earlier, so that a group gets the replies that it has by then.
-    now.deadline = reads.since + options_.command_patience / 16 * 15;
+    now.deadline = reads.since + options_.command_timeout / 16 * 15;
     for (const Read& read : reads.reads) {
       now.commands.push_back(read.command);
       if (asks_for_view(read.command)) {

@@ -137,7 +137,7 @@ class ClientFrontend {
   bool may_read_alone(Instant now, const Command& command) const;
   void forward_batches(Instant now, RoleOutput& output);
   void ask(Instant now, RoleOutput& output);
-  void note_reads(const char* event, const char* side, RoleOutput& output) const;
+  void log_reads(const char* event, const char* side, RoleOutput& output) const;
   void send_again(Instant now, bool all, RoleOutput& output);
   void give_up(Instant oldest, const char* why_here, const char* why_away, RoleOutput& output);
   void recover_lost_replies(Open& open, RoleOutput& output);

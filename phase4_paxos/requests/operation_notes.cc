@@ -51,72 +51,72 @@ void add_slots(wire::LogFields& fields, const Accepted& accepted) {
   }
 }
 
-void note_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& output) {
+void log_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& output) {
   if (!output.notes(Level::debug) || leader == self) {
     return;
   }
   for_each_in_batch(batch, [&](const Command& command) {
-    output.note(Level::debug, wire::hop_fields("forwarded", command, "to", leader));
+    output.log_event(Level::debug, wire::hop_fields("forwarded", command, "to", leader));
   });
 }
 
-void note_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& output) {
+void log_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& output) {
   if (output.notes(Level::debug)) {
-    output.note(Level::debug, event_of("proposer", "adopt")
-                                  .add("slot", adopted.slot.value)
-                                  .add("ballot", to_text(ballot))
-                                  .add("accepted_in", to_text(adopted.ballot))
-                                  .text());
+    output.log_event(Level::debug, event_of("proposer", "adopt")
+                                       .add("slot", adopted.slot.value)
+                                       .add("ballot", to_text(ballot))
+                                       .add("accepted_in", to_text(adopted.ballot))
+                                       .text());
   }
 }
 
-void note_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& output) {
+void log_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& output) {
   if (!output.notes(Level::debug)) {
     return;
   }
-  const auto add_place = [&](wire::LogFields& fields) -> wire::LogFields& {
+  const auto add_slot_and_ballot = [&](wire::LogFields& fields) -> wire::LogFields& {
     return fields.add("slot", slot.value).add("ballot", to_text(ballot));
   };
   std::size_t commands = 0;
   for_each_in_value(value, [&commands](const Command&) { ++commands; });
   wire::LogFields fields = event_of("proposer", "propose");
-  output.note(Level::debug, add_place(fields).add("bytes", value.size()).text());
+  output.log_event(Level::debug, add_slot_and_ballot(fields).add("bytes", value.size()).text());
   for_each_in_value(value, [&](const Command& command) {
     if (!command.origin.client.empty() || !command.key.empty()) {
       fields = event_of("proposer", "in_slot");
       wire::add_operation(fields, command);
-      add_place(fields).add("commands", commands);
+      add_slot_and_ballot(fields).add("commands", commands);
       if (command.origin.client.empty()) {
         fields.add("verb", name_of(command.verb));
       }
-      output.note(Level::debug, std::move(fields).text());
+      output.log_event(Level::debug, std::move(fields).text());
     }
   });
 }
 
-void note_accepted(const Accepted& accepted, NodeId from, RoleOutput& output) {
+void log_accepted(const Accepted& accepted, NodeId from, RoleOutput& output) {
   if (!accepted.slots.empty() && output.notes(Level::debug)) {
     wire::LogFields fields = event_of("proposer", "accepted");
     fields.add("slot", accepted.slots.back().last.value).add("from", from.value);
     fields.add("first", accepted.slots.front().first.value);
     add_slots(fields, accepted);
-    output.note(Level::debug, fields.add("ballot", to_text(accepted.ballot)).text());
+    output.log_event(Level::debug, fields.add("ballot", to_text(accepted.ballot)).text());
   }
 }
 
-void note_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, RoleOutput& output) {
+void log_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, RoleOutput& output) {
   if (const Level level = level_of_wait(took); output.notes(level)) {
-    output.note(level, event_of("proposer", "chosen")
-                           .add("slot", slot.value)
-                           .add("ballot", to_text(ballot))
-                           .add("from", from.value)
-                           .add("us", took.count())
-                           .text());
+    output.log_event(level, event_of("proposer", "chosen")
+                                .add("slot", slot.value)
+                                .add("ballot", to_text(ballot))
+                                .add("from", from.value)
+                                .add("us", took.count())
+                                .text());
   }
 }
 
-void note_applied(const Command& command, const Reply& reply, Slot slot,
-                  const StateMachine& machine, RoleOutput& output) {
+void log_applied(const Command& command, const Reply& reply, Slot slot, const StateMachine& machine,
+                 RoleOutput& output) {
   ByteView replies = reply.value;
   std::size_t number = 0;
   for_each_command(command, [&](const Command& each) {
@@ -130,7 +130,7 @@ void note_applied(const Command& command, const Reply& reply, Slot slot,
     if (const char* const why = machine.why_skipped(number++)) {
       fields.add("skipped", why);
     }
-    output.note(Level::debug, std::move(fields).text());
+    output.log_event(Level::debug, std::move(fields).text());
   });
 }
 

@@ -21,23 +21,23 @@ wire::LogFields event_of(std::string_view role, std::string_view event);
 void add_slots(wire::LogFields& fields, const Accepted& accepted);
 
 /// Logs a line for each command of `batch`, unless the leader is this node itself.
-void note_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& output);
+void log_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& output);
 
 /// The proposer of `ballot` must propose the value of this earlier proposal.
-void note_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& output);
+void log_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& output);
 
 /// Logs a line for the slot, and one for each command in `value`. Another ballot may fill the slot
 /// differently.
-void note_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& output);
+void log_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& output);
 
-void note_accepted(const Accepted& accepted, NodeId from, RoleOutput& output);
+void log_accepted(const Accepted& accepted, NodeId from, RoleOutput& output);
 
 /// Logs that the answer of `from` made all slots up to `slot` chosen. `took` is the first one's
 /// latency.
-void note_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, RoleOutput& output);
+void log_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, RoleOutput& output);
 
 /// `machine` has just applied the command, which may be a group.
-void note_applied(const Command& command, const Reply& reply, Slot slot,
-                  const StateMachine& machine, RoleOutput& output);
+void log_applied(const Command& command, const Reply& reply, Slot slot, const StateMachine& machine,
+                 RoleOutput& output);
 
 }  // namespace kv::paxos

@@ -103,12 +103,12 @@ void Acceptor::persist(const Prepare& prepare, RoleOutput& output) const {
     output.record(pack(Promised{prepare.ballot}));
   }
   if (output.notes(Level::debug)) {
-    output.note(Level::debug, wire::LogFields{}
-                                  .add("role", "acceptor")
-                                  .add("event", "promise")
-                                  .add("ballot", to_text(prepare.ballot))
-                                  .add("from_slot", prepare.from.value)
-                                  .text());
+    output.log_event(Level::debug, wire::LogFields{}
+                                       .add("role", "acceptor")
+                                       .add("event", "promise")
+                                       .add("ballot", to_text(prepare.ballot))
+                                       .add("from_slot", prepare.from.value)
+                                       .text());
   }
 }
 
@@ -117,12 +117,12 @@ void Acceptor::persist(const Accept& accept, ByteView record, RoleOutput& output
     output.record(Bytes{record});
   }
   if (output.notes(Level::debug)) {
-    output.note(Level::debug, wire::LogFields{}
-                                  .add("role", "acceptor")
-                                  .add("event", "accept")
-                                  .add("slot", accept.slot.value)
-                                  .add("ballot", to_text(accept.ballot))
-                                  .text());
+    output.log_event(Level::debug, wire::LogFields{}
+                                       .add("role", "acceptor")
+                                       .add("event", "accept")
+                                       .add("slot", accept.slot.value)
+                                       .add("ballot", to_text(accept.ballot))
+                                       .text());
   }
 }
 
@@ -295,8 +295,8 @@ void Acceptor::on_recover_ask(NodeId from, const RecoverAsk& ask, RoleOutput& ou
   if (durable()) {
     return;
   }
-  if (const std::size_t place = place_of(from, members_); place < boots_.size()) {
-    boots_[place] = std::max(boots_[place], ask.boot);
+  if (const std::size_t index = index_of_member(from, members_); index < boots_.size()) {
+    boots_[index] = std::max(boots_[index], ask.boot);
   }
   RecoverTell tell{
       .boot = ask.boot, .from = ask.from, .floor = floor_, .promised = promised_, .boots = boots_};

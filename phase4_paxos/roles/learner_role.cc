@@ -86,7 +86,7 @@ void Learner::answer_reads(Instant now, RoleOutput& output) {
 }
 
 void Learner::on_verdict(DataVerdict verdict) {
-  divergence_.see_verdict(verdict);
+  divergence_.on_verdict(verdict);
   if (!divergence_.is_trusted()) {
     server_.drop_snapshot();
   }
@@ -120,7 +120,7 @@ void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
       state_.machine->take_changes(output->changes());
     }
     if (notes) {
-      note_applied(entry_.command, reply_, slot, machine(), *output);
+      log_applied(entry_.command, reply_, slot, machine(), *output);
     }
     if (replied != nullptr) {
       replied->replies.push_back(reply_);
@@ -141,11 +141,11 @@ void Learner::mark_applied(Slot slot) {
 void Learner::after_reconfigure(Slot slot, bool took_effect, RoleOutput* output) {
   divergence_.check_feature_level(configurations());
   if (output != nullptr && took_effect) {
-    output->note(Level::info, event_of("learner", "members")
-                                  .add("slot", slot.value)
-                                  .add("from_slot", configurations().latest().from.value)
-                                  .add("members", configurations().latest().text())
-                                  .text());
+    output->log_event(Level::info, event_of("learner", "members")
+                                       .add("slot", slot.value)
+                                       .add("from_slot", configurations().latest().from.value)
+                                       .add("members", configurations().latest().text())
+                                       .text());
   }
 }
 
@@ -221,10 +221,10 @@ void Learner::on_snapshot_chunk(Instant now, const SnapshotChunk& chunk, ByteVie
   reports_.on_chunk();
   if (auto snapshot = client_.take_complete_snapshot()) {
     install(std::move(*snapshot));
-    output.note(Level::info, event_of("learner", "image_taken")
-                                 .add("from", chunk.from)
-                                 .add("slot", applied().value)
-                                 .text());
+    output.log_event(Level::info, event_of("learner", "image_taken")
+                                      .add("from", chunk.from)
+                                      .add("slot", applied().value)
+                                      .text());
     apply_chosen(&output);
     // Also tells the sender that the snapshot has arrived, so that it can serve the next learner.
     client_.ask_for_more(now, {chunk.from}, applied(), output);

@@ -226,7 +226,7 @@ struct ReadDone {
   std::uint64_t number = 0;
   std::vector<Reply> replies;
   bool has_open_slot = false;  // the learner has a proposal that it could not apply yet
-  std::uint64_t first = 0;     // the place of the first reply among the reads
+  std::uint64_t first = 0;     // the index of the first reply among the reads
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);

@@ -131,13 +131,13 @@ void Proposer::begin_ballot(Instant now, RoleOutput& output) {
   reconfiguration_.begin_ballot(quorums_);
   queue_.begin_ballot();
   reads_.abandon_round();
-  note_stage("prepare", "", output);
+  log_stage("prepare", "", output);
 }
 
 void Proposer::announce_leadership(RoleOutput& output) const {
-  note_stage("leader", "", output);
+  log_stage("leader", "", output);
   for (const auto& [slot, proposal] : adopted_) {
-    note_adopted(proposal, ballot_, output);
+    log_adopted(proposal, ballot_, output);
   }
   const auto is_long = [](const auto& each) {
     return each.second.value.size() >= wire::long_message_bytes;
@@ -152,7 +152,7 @@ void Proposer::announce_leadership(RoleOutput& output) const {
 /// so this proposer keeps its clients' requests and tries again.
 void Proposer::end_ballot(Instant now, const char* why, RoleOutput& output) {
   if (stage_ != Stage::following) {
-    note_stage("follow", why, output);
+    log_stage("follow", why, output);
     if (is_leaderless() && links_.are_slow()) {
       back_off_.on_slow_loss(now, random_);
     }
@@ -215,7 +215,7 @@ VoterSet Proposer::admit_accepted(Instant now, NodeId from, const Accepted& acce
     return 0;
   }
   acceptors_.heard(voter_index(acceptor), now);
-  note_accepted(accepted, from, output);
+  log_accepted(accepted, from, output);
   return acceptor;
 }
 
@@ -304,7 +304,7 @@ void Proposer::open_slot(Instant now, const Bytes& accept, ByteView value, RoleO
   const Waiters waiters = std::exchange(next_waiters_, {});
   pipeline_.open(now, accept, slot <= adopted_end_ ? Waiters{quorums_.everyone()} : waiters);
   heartbeats_.on_notified();  // the Accept says what is chosen
-  note_proposed(value, slot, ballot_, output);
+  log_proposed(value, slot, ballot_, output);
 }
 
 /// These slots are chosen. Other replicas must hear it at once if their clients wait for the slots,
@@ -319,7 +319,7 @@ void Proposer::close_slots_before(Instant now, Slot end, RoleOutput& output) {
     waiters.seats |= heartbeats_.watchers(now, quorums_);
   }
   heartbeats_.notify_chosen(waiters.seats & ~quorums_.of(self_));
-  note_chosen(chosen(), ballot_, acceptors_.heard_at(now), latency, output);
+  log_chosen(chosen(), ballot_, acceptors_.heard_at(now), latency, output);
   back_off_.reset();
   if (pipeline_.empty()) {
     queue_.on_all_chosen(now, waiters.commands);
@@ -521,8 +521,8 @@ void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
   election_.succeed_at(
       now + successor_delay(self_, node, learner_.configurations().nodes(), options_.beat_every));
   if (output.notes(Level::info)) {
-    output.note(Level::info,
-                event_of("proposer", "leader_given_up").add("leader", node.value).text());
+    output.log_event(Level::info,
+                     event_of("proposer", "leader_given_up").add("leader", node.value).text());
   }
 }
 
@@ -543,7 +543,7 @@ ProposerView Proposer::view() const {
           .leads_since = election_.heard_at()};
 }
 
-void Proposer::note_stage(const char* event, const char* why, RoleOutput& output) const {
+void Proposer::log_stage(const char* event, const char* why, RoleOutput& output) const {
   if (!output.notes(Level::info)) {
     return;
   }
@@ -561,7 +561,7 @@ void Proposer::note_stage(const char* event, const char* why, RoleOutput& output
   if (*why != '\0') {
     fields.add("why", why);
   }
-  output.note(Level::info, std::move(fields).text());
+  output.log_event(Level::info, std::move(fields).text());
 }
 
 void Proposer::digest_to(Bytes& out) const {

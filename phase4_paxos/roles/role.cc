@@ -53,7 +53,7 @@ Parts row_of(Kind kind) {
     case Kind::voters_changed:
       return {.home = true, .proposer = true};
     case Kind::read_at:
-    case Kind::introduction:
+    case Kind::handshake:
     case Kind::join_request:
     case Kind::stored:
     case Kind::replied:

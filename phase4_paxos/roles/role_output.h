@@ -22,7 +22,7 @@ enum class Leaves : std::uint8_t {
 
 class RoleOutput {
  public:
-  RoleOutput(NodeId self, Level note_level) : self_(self), note_level_(note_level) {}
+  RoleOutput(NodeId self, Level log_level) : self_(self), log_level_(log_level) {}
 
   /// From now on everything goes to `out`.
   void begin(Effects& out) { out_ = &out; }
@@ -64,7 +64,7 @@ class RoleOutput {
 
   /// For code that the protocols share, and that fills Effects itself.
   Effects& effects() { return *out_; }
-  Level note_level() const { return note_level_; }
+  Level log_level() const { return log_level_; }
 
   std::vector<ChangeBatch>& changes() { return out_->changes; }
 
@@ -87,8 +87,8 @@ class RoleOutput {
   }
 
   /// Whether the log wants this level. Check it before building a line.
-  bool notes(Level level) const { return level >= note_level_; }
-  void note(Level level, std::string fields) {
+  bool notes(Level level) const { return level >= log_level_; }
+  void log_event(Level level, std::string fields) {
     if (notes(level)) {
       out_->notes.push_back({level, std::move(fields)});
     }
@@ -105,7 +105,7 @@ class RoleOutput {
 
  private:
   const NodeId self_;
-  const Level note_level_;
+  const Level log_level_;
   Effects* out_ = nullptr;
   std::deque<Bytes> local_;
   bool filters_views_ = false;

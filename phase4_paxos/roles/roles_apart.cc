@@ -149,8 +149,8 @@ void RolesApart::start_role(std::string_view role, Instant now, Effects& out) {
   settle();
 }
 
-void RolesApart::see_verdict(Instant now, DataVerdict verdict, Effects& out) {
-  PaxosReplica::see_verdict(now, verdict, out);
+void RolesApart::on_verdict(Instant now, DataVerdict verdict, Effects& out) {
+  PaxosReplica::on_verdict(now, verdict, out);
   settle();
 }
 

@@ -32,7 +32,7 @@ class RolesApart : public PaxosReplica {
   Instant wake_at() const override;
   bool plays(std::string_view role) const override;
   void start_role(std::string_view role, Instant now, Effects& out) override;
-  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  void on_verdict(Instant now, DataVerdict verdict, Effects& out) override;
   /// Values in the mailboxes count as unapplied, although the learner has not reported them yet.
   std::optional<Footprint> footprint() const override;
 

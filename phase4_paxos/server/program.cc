@@ -107,7 +107,7 @@ void add_flags(host::Flags& flags, Settings& settings) {
 std::unique_ptr<Replica> make(const rpc::ReplicaSettings& given, const Settings& settings) {
   paxos::PaxosOptions options = settings.paxos;
   options.seed = given.seed;
-  options.note_level = given.note_level;
+  options.log_level = given.log_level;
   options.mark_after = given.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = given.feature_level_max;
   std::unique_ptr<paxos::PaxosReplica> replica =

@@ -29,7 +29,7 @@ class Cluster {
   explicit Cluster(std::uint32_t nodes) : inboxes_(nodes) {
     const std::vector<NodeId> members = first_nodes(nodes);
     paxos::PaxosOptions options;
-    options.note_level = Level::warn;
+    options.log_level = Level::warn;
     for (const NodeId node : members) {
       options.seed = node.value;
       replicas_.push_back(std::make_unique<paxos::PaxosReplica>(node, members, options));
@@ -45,7 +45,7 @@ class Cluster {
   /// `batch` writes arrive together, at all replicas or at the leader.
   void write(std::uint64_t batch, bool spread) {
     for (std::uint64_t i = 0; i < batch; ++i) {
-      const std::size_t at = spread ? i % replicas_.size() : leader_place_;
+      const std::size_t at = spread ? i % replicas_.size() : leader_index_;
       command_.key = "key" + std::to_string(++costs_.writes % 10'000);
       replicas_[at]->request(now_, {costs_.writes}, command_, effects_);
       ship({static_cast<std::uint32_t>(at + 1)});
@@ -59,7 +59,7 @@ class Cluster {
   const paxos::PaxosReplica* leader() {
     for (std::size_t i = 0; i < replicas_.size(); ++i) {
       if (replicas_[i]->plays("leader")) {
-        leader_place_ = i;
+        leader_index_ = i;
         return replicas_[i].get();
       }
     }
@@ -105,7 +105,7 @@ class Cluster {
   Command command_{.verb = Verb::put, .value = std::string(64, 'v')};
   Costs costs_;
   std::uint64_t answers_ = 0;
-  std::size_t leader_place_ = 0;
+  std::size_t leader_index_ = 0;
 };
 
 double processor_seconds() {

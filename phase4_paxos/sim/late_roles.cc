@@ -15,7 +15,7 @@ constexpr Duration late_max = std::chrono::microseconds{300};
 LateRoles::LateRoles(NodeId self, std::vector<NodeId> members, PaxosOptions options)
     : RolesApart(self, std::move(members), options),
       random_(options.seed + 1),
-      output_(self, options.note_level) {}
+      output_(self, options.log_level) {}
 
 void LateRoles::begin(Part part, Role& role) {
   of(part) = {.role = &role, .mailbox = {}};

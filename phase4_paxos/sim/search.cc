@@ -75,7 +75,7 @@ struct Cluster {
   std::vector<Bytes> written;       // the records of the one that can crash
   std::uint32_t deaths = 0;
   std::bitset<messages_max> said;
-  std::size_t place = 0;   // its index in all visited states
+  std::size_t index = 0;   // its index in all visited states
   std::size_t parent = 0;  // the previous state, and the step from there
   int step = 0;
 };
@@ -85,7 +85,7 @@ class Search {
   explicit Search(const SearchBounds& bounds) : bounds_(bounds) {
     options_.acceptor = bounds.acceptor;
     options_.election_min = options_.election_max = options_.beat_every = Duration{};
-    options_.note_level = Level::error;
+    options_.log_level = Level::error;
   }
 
   SearchResult run();
@@ -103,8 +103,8 @@ class Search {
   void check_chosen(const Cluster& cluster);
   bool count_together(std::size_t one, std::size_t other) const;
   std::uint64_t proposed(const Cluster& cluster, const Ballot& ballot) const;
-  std::string tell(const Letter& letter) const;
-  void tell_run(std::size_t place);
+  std::string describe(const Letter& letter) const;
+  void record_run(std::size_t index);
 
   SearchBounds bounds_;
   PaxosOptions options_;
@@ -147,7 +147,7 @@ void Search::visit(Cluster&& cluster) {
     return;
   }
   ways_.push_back({cluster.parent, cluster.step});
-  cluster.place = ways_.size() - 1;
+  cluster.index = ways_.size() - 1;
   check_chosen(cluster);
   open_.push_back(std::move(cluster));
 }
@@ -155,7 +155,7 @@ void Search::visit(Cluster&& cluster) {
 void Search::expand(const Cluster& from) {
   const auto child = [&](int step) {
     Cluster copy{from};
-    copy.parent = from.place;
+    copy.parent = from.index;
     copy.step = step;
     return copy;
   };
@@ -227,14 +227,14 @@ void Search::deliver(Cluster cluster, std::size_t which) {
 }
 
 void Search::hear(Cluster& cluster, const Letter& letter, RoleOutput& output) {
-  const std::size_t place = letter.to.value - 1;
+  const std::size_t index = letter.to.value - 1;
   const Parts receivers = receivers_of(letter.message, letter.from == letter.to);
   if (receivers.acceptor) {
-    cluster.acceptors[place].receive(later, letter.from, letter.message, output);
-    cluster.acceptors[place].tick(later, output);
+    cluster.acceptors[index].receive(later, letter.from, letter.message, output);
+    cluster.acceptors[index].tick(later, output);
   }
-  if (receivers.proposer && place < cluster.proposers.size()) {
-    Proposer& proposer = cluster.proposers[place];
+  if (receivers.proposer && index < cluster.proposers.size()) {
+    Proposer& proposer = cluster.proposers[index];
     const bool led = proposer.leading();
     proposer.receive(later, letter.from, letter.message, output);
     if (!led && proposer.leading()) {
@@ -320,7 +320,7 @@ void Search::check_chosen(const Cluster& cluster) {
       const std::uint64_t value = proposed(cluster, sayings_[i].ballot);
       if (chosen && *chosen != value && !result_.broken) {
         result_.broken = "at_most_one_value_is_chosen";
-        tell_run(cluster.place);
+        record_run(cluster.index);
       }
       chosen = value;
     }
@@ -347,7 +347,7 @@ std::uint64_t Search::proposed(const Cluster& cluster, const Ballot& ballot) con
   return 0;
 }
 
-std::string Search::tell(const Letter& letter) const {
+std::string Search::describe(const Letter& letter) const {
   static constexpr const char* names[] = {"", "Prepare", "Promise", "Accept", "Accepted"};
   const auto kind = std::size_t{static_cast<std::uint8_t>(letter.message[0])};
   std::string name = kind < std::size(names)                                     ? names[kind]
@@ -357,12 +357,12 @@ std::string Search::tell(const Letter& letter) const {
          std::to_string(letter.to.value);
 }
 
-void Search::tell_run(std::size_t place) {
-  for (; place > 0; place = ways_[place].parent) {
-    const int step = ways_[place].step;
+void Search::record_run(std::size_t index) {
+  for (; index > 0; index = ways_[index].parent) {
+    const int step = ways_[index].step;
     result_.run.push_back(step == dies ? "acceptor 3 crashes and restarts"
                           : step < 0   ? "proposer " + std::to_string(-step) + " begins a ballot"
-                                       : tell(letters_[static_cast<std::size_t>(step)]));
+                                       : describe(letters_[static_cast<std::size_t>(step)]));
   }
   std::ranges::reverse(result_.run);
 }

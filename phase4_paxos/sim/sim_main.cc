@@ -66,7 +66,7 @@ std::unique_ptr<sim::Protocol> make(paxos::PaxosOptions paxos, sim::Features fea
     paxos.window_slots = 16;
   }
   if (operated) {
-    paxos.note_level = std::min(paxos.note_level, Level::info);  // for rare_branches()
+    paxos.log_level = std::min(paxos.log_level, Level::info);  // for rare_branches()
   }
   return paxos::make_simulated_paxos(paxos, features.has(sim::Feature::apart), operated);
 }
@@ -123,7 +123,7 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   paxos::PaxosOptions options = options_of(choices);
-  options.note_level = program.writes_logs() ? Level::debug : options.note_level;
+  options.log_level = program.writes_logs() ? Level::debug : options.log_level;
   sim::DrawOptions draw{
       .traits = std::bind_front(traits_of, options),
       .has_fixed_members = choices.leader == "none" || choices.memory != "durable",

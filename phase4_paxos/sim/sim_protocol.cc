@@ -49,8 +49,8 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     return std::make_unique<PaxosReplica>(self, flags.nodes, options);
   }
 
-  void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
-    PaxosReplica::write_first_snapshot(state, on_piece);
+  void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) override {
+    PaxosReplica::write_first_snapshot(state, on_chunk);
   }
 
   std::string choices() const override {
@@ -78,8 +78,8 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     return learner != nullptr ? &learner->machine().store() : nullptr;
   }
 
-  void note_at_least(Level level) override {
-    options_.note_level = std::min(options_.note_level, level);
+  void set_log_level(Level level) override {
+    options_.log_level = std::min(options_.log_level, level);
   }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,

@@ -13,7 +13,7 @@ inline PaxosOptions simulated_options() {
   PaxosOptions options;
   options.log_slots_max = 64;
   options.slots_ahead_max = 2 * options.log_slots_max;
-  options.note_level = Level::error;
+  options.log_level = Level::error;
   return options;
 }
 

@@ -29,8 +29,8 @@ std::size_t bytes_of(const Effects& effects) {
 
 class RoleThreads::RoleThread {
  public:
-  RoleThread(RoleThreads& replica, Part part, Level note_level)
-      : replica_(replica), part_(part), note_level_(note_level) {
+  RoleThread(RoleThreads& replica, Part part, Level log_level)
+      : replica_(replica), part_(part), log_level_(log_level) {
     start_thread();
   }
   RoleThread(const RoleThread&) = delete;
@@ -58,7 +58,7 @@ class RoleThreads::RoleThread {
 
   RoleThreads& replica_;
   const Part part_;
-  const Level note_level_;
+  const Level log_level_;
 
   host::WorkMeter meter_;  // of steps
   Mutex steps_;            // locked before mutex_
@@ -149,7 +149,7 @@ void RoleThreads::RoleThread::wake() {
 
 void RoleThreads::RoleThread::live() {
   Effects saying;  // of the current step
-  RoleOutput output{replica_.self(), note_level_};
+  RoleOutput output{replica_.self(), log_level_};
   output.begin(saying);
   std::vector<Letter> letters;
   Instant until{};  // the role may have work at once
@@ -201,7 +201,7 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
   const host::WorkMeter::Turn metered{meter_, began};
   // What another role records about this message must not reach the disk before this role's record.
   // Changes come before the answers that show them, and log lines before those of their effects.
-  const auto tell_others = [&] {
+  const auto send_to_others = [&] {
     if (!saying.records.empty() || !saying.changes.empty() || !saying.notes.empty()) {
       replica_.post(saying);
     }
@@ -212,12 +212,12 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
       return false;
     }
     role_->receive(host::run_now(), letter.from, *letter.message, output);
-    tell_others();
+    send_to_others();
     unread_value_bytes_ -= letter.value_bytes();
   }
   if (const Instant now = host::run_now(); now >= role_->wake_at()) {
     role_->tick(now, output);
-    tell_others();
+    send_to_others();
   }
   role_->check_invariants();
   until = role_->wake_at();
@@ -256,7 +256,7 @@ void RoleThreads::post(Effects& effects) {
 RoleThreads::RoleThreads(NodeId self, std::vector<NodeId> members, PaxosOptions options)
     : RolesApart(self, std::move(members), options) {
   for (const Part part : parts) {
-    threads_[index_of(part)] = std::make_unique<RoleThread>(*this, part, options.note_level);
+    threads_[index_of(part)] = std::make_unique<RoleThread>(*this, part, options.log_level);
   }
 }
 
@@ -271,7 +271,7 @@ void RoleThreads::stop_threads() {
 }
 
 /// For example, a snapshot waits for the learner's step.
-void RoleThreads::see_busy_host(Duration length) {
+void RoleThreads::on_busy_host(Duration length) {
   const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(length));
   deliver(Part::proposer, {self(), std::make_shared<const Bytes>(signal)}, WakePolicy::now);
 }

@@ -44,8 +44,8 @@ class RoleThreads final : public RolesApart, public host::Threaded {
     return acceptor_remembers_.load(std::memory_order_relaxed);
   }
 
-  void tell_news(std::function<void()> on_news) override { on_news_ = std::move(on_news); }
-  void see_busy_host(Duration length) override;
+  void set_on_news(std::function<void()> on_news) override { on_news_ = std::move(on_news); }
+  void on_busy_host(Duration length) override;
   Duration look_at_threads(Instant now) override;
   void stop_threads() override;
 

@@ -19,7 +19,7 @@ class SnapshotReceiver {
  public:
   /// `state` may be null: then it must get no chunks.
   SnapshotReceiver(const RaftOptions& options, StateSnapshots* state)
-      : state_(state), timeout_(options.image_patience) {}
+      : state_(state), timeout_(options.snapshot_transfer_timeout) {}
 
   bool can_receive() const { return state_ != nullptr; }
   /// A snapshot is incomplete, and has made progress within the timeout.

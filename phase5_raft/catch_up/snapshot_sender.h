@@ -24,9 +24,9 @@ class SnapshotSender {
   /// `state` may be null: then it can never begin.
   SnapshotSender(const RaftOptions& options, StateSnapshots* state)
       : state_(state),
-        window_max_(options.image_pieces_in_flight_max),
-        resend_after_(options.image_resend_after),
-        timeout_(options.image_patience) {}
+        window_max_(options.snapshot_chunks_in_flight_max),
+        resend_after_(options.snapshot_resend_after),
+        timeout_(options.snapshot_transfer_timeout) {}
 
   bool sending() const { return outgoing_.has_value(); }
   bool can_begin() const { return state_ != nullptr && !withholds_ && !outgoing_; }

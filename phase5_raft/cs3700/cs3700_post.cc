@@ -21,7 +21,7 @@ std::size_t bytes_of(const Cs3700Bag& bag) {
   return sum_of(bag.letters, [](const Cs3700Letter& each) { return each.message.size(); });
 }
 
-bool has_room(const Cs3700Bag& bag, const Cs3700Letter& letter) {
+bool has_space_for(const Cs3700Bag& bag, const Cs3700Letter& letter) {
   return bytes_of(bag) + letter.message.size() <= cs3700_data_bytes_max;
 }
 
@@ -42,7 +42,7 @@ std::vector<Cs3700Bag> bags_of(std::vector<Cs3700Letter> passing, std::vector<Cs
     const NodeId then = passing.front().from;
     Cs3700Bag& bag = bags.emplace_back(Cs3700Bag{std::move(passing)});
     std::erase_if(own, [&](Cs3700Letter& each) {
-      const bool rides = (each.to == next || each.to == then) && has_room(bag, each);
+      const bool rides = (each.to == next || each.to == then) && has_space_for(bag, each);
       if (rides) {
         bag.letters.push_back(std::move(each));
       }
@@ -53,7 +53,7 @@ std::vector<Cs3700Bag> bags_of(std::vector<Cs3700Letter> passing, std::vector<Cs
     const bool asks = wants_answer(each) && answers(each.to);
     const auto fits = std::ranges::find_if(bags, [&](const Cs3700Bag& bag) {
       const bool same = bag.letters.back().to == each.to && bag.letters.front().to == each.to;
-      return has_room(bag, each) &&
+      return has_space_for(bag, each) &&
              (same || (asks && begins_round(bag) && answers(bag.letters.front().to)));
     });
     if (fits != bags.end()) {

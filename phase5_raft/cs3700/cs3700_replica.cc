@@ -44,7 +44,7 @@ struct LoggedPut {
 RaftOptions options_for(std::uint64_t seed) {
   RaftOptions options;
   options.seed = seed;
-  options.note_level = Level::error;
+  options.log_level = Level::error;
   options.heartbeat_every = heartbeat_every;
   options.election_timeout = 2 * heartbeat_every;
   options.ask_votes_again_after = milliseconds{20};
@@ -104,7 +104,7 @@ void Cs3700Replica::receive(Instant now, std::string_view datagram, std::vector<
     }
     take_bag(now, *message);
   }
-  go_on(now, out);
+  advance(now, out);
 }
 
 void Cs3700Replica::tick(Instant now, std::vector<std::string>& out) {
@@ -112,7 +112,7 @@ void Cs3700Replica::tick(Instant now, std::vector<std::string>& out) {
   if (!begun_ && now >= begins_at_) {
     begin(now);
   }
-  go_on(now, out);
+  advance(now, out);
 }
 
 Instant Cs3700Replica::wake_at() const {
@@ -153,7 +153,7 @@ void Cs3700Replica::take_request(Instant now, const Cs3700Message& message,
 
 /// A step may have changed the commit index, the leader, or a confirmed round. Then Raft has its
 /// turn.
-void Cs3700Replica::go_on(Instant now, std::vector<std::string>& out) {
+void Cs3700Replica::advance(Instant now, std::vector<std::string>& out) {
   if (!begun_) {
     return;
   }

@@ -58,7 +58,7 @@ class Cs3700Replica {
   void take_bag(Instant now, const Cs3700Message& message);
   void take_letter(Instant now, const Cs3700Letter& letter);
   void take_request(Instant now, const Cs3700Message& message, std::vector<std::string>& out);
-  void go_on(Instant now, std::vector<std::string>& out);
+  void advance(Instant now, std::vector<std::string>& out);
   bool settle(Instant now, Request& request, std::vector<std::string>& out);
   bool settle_get(Instant now, Request& request, std::vector<std::string>& out);
   void propose(Instant now, const Request& request);

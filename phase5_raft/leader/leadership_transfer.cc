@@ -31,7 +31,7 @@ NodeId best_successor(Instant now, const Followers& followers, const Membership&
   return best == nullptr ? NodeId{} : best->id;
 }
 
-void note_transfer(Term term, NodeId to, Effects& out) {
+void log_transfer(Term term, NodeId to, Effects& out) {
   out.notes.push_back({Level::info, wire::LogFields{}
                                         .add("event", "transfer")
                                         .add("term", term.value)
@@ -63,7 +63,7 @@ Result<> LeadershipTransfer::begin(Instant now, Term term, NodeId to, const Foll
     return Error{successor_is_silent};
   }
   attempt_ = {.to = to, .deadline = now + timeout_};
-  note_transfer(term, to, out);
+  log_transfer(term, to, out);
   return {};
 }
 
@@ -118,7 +118,7 @@ void LeadershipTransfer::advance(Instant now, Term term, Index last, Followers& 
     if (attempt_->to.value == 0) {
       return;
     }
-    note_transfer(term, attempt_->to, out);
+    log_transfer(term, attempt_->to, out);
   }
   Follower* const target = followers.find(attempt_->to);
   if (now >= attempt_->deadline || target == nullptr) {

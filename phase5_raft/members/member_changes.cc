@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 
 namespace kv::raft {
 namespace {
@@ -17,7 +17,7 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
   if (!raft_.leads() && change.verb != MemberVerb::resign && !refusal_of_form(change)) {
     const Error why = why_not_leading(raft_.leader());
     out.answers.push_back({id, {Status::unavailable, {}, why.message, reason_of(why.code)}});
-  } else if (request_.ask(now, options_.request_patience, id, change, out.answers)) {
+  } else if (request_.ask(now, options_.request_timeout, id, change, out.answers)) {
     advance(now, out);
   }
 }
@@ -72,7 +72,7 @@ void MemberChanges::resign(Instant now, Effects& out) {
 
 Error MemberChanges::follow_rules(Instant now, Effects& out) {
   for (const NodeId asked : request_.take_questions(now, identity_)) {
-    out.send_after_sync(asked, wire::encode_introduction(identity_.question()));
+    out.send_after_sync(asked, wire::encode_handshake(identity_.question()));
   }
   if (!raft_.settled() || !raft_.knows_commit()) {
     return request_.has_begun() ? Error{change_not_committed}

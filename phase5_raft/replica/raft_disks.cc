@@ -5,7 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/replica/members/fresh_id.h"
-#include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/replica/raft_store.h"
 
 namespace kv::raft {
 namespace {
@@ -15,18 +15,18 @@ DisksOfCluster disks_of(const std::pair<Index, Membership>& configuration) {
   return configuration.second.as_list(configuration.first.value);
 }
 
-MemberStanding standing_in(const Membership& membership, NodeId node) {
+MemberState member_state_in(const Membership& membership, NodeId node) {
   if (std::ranges::find(membership.voters, node) != membership.voters.end()) {
-    return MemberStanding::voter;
+    return MemberState::voter;
   }
-  return membership.has_learner(node) ? MemberStanding::learner : MemberStanding::leaving;
+  return membership.has_learner(node) ? MemberState::learner : MemberState::leaving;
 }
 
 }  // namespace
 
 /// Returns true if this program does not support the list's feature level. The replica then halts.
-bool RaftNode::halts_at(const Membership& membership) {
-  if (!identity_.see_feature_level(membership.feature_level)) {
+bool RaftStore::halts_at(const Membership& membership) {
+  if (!identity_.on_feature_level(membership.feature_level)) {
     return false;
   }
   diverged_ = true;
@@ -34,29 +34,28 @@ bool RaftNode::halts_at(const Membership& membership) {
   return true;
 }
 
-void RaftNode::start_disk(Instant now, Effects& out) {
+void RaftStore::start_disk(Instant now, Effects& out) {
   identity_.start(now, fresh_id(disk_ids_, now), disks_of(raft_.committed_membership()), out);
   started_ = true;
   new_cluster_id_ = fresh_id(disk_ids_, now);
   check_disk_identity(now, out);
 }
 
-void RaftNode::tick_disk(Instant now, Effects& out) {
+void RaftStore::tick_disk(Instant now, Effects& out) {
   if (now >= identity_.wake_at()) {
     identity_.tick(now, out);
     check_disk_identity(now, out);
   }
 }
 
-void RaftNode::on_introduction(Instant now, NodeId from, const Introduction& introduction,
-                               Effects& out) {
-  identity_.on_introduction(now, from, introduction, out);
+void RaftStore::on_handshake(Instant now, NodeId from, const Handshake& handshake, Effects& out) {
+  identity_.on_handshake(now, from, handshake, out);
   may_complete_ = true;
   check_disk_identity(now, out);
 }
 
 /// Tells Raft whether this disk may vote. It runs after each event that may change the identity.
-void RaftNode::check_disk_identity(Instant now, Effects& out) {
+void RaftStore::check_disk_identity(Instant now, Effects& out) {
   if (raft_.lost_entries() || identity_.is_older_copy()) {
     identity_.disown(fresh_id(disk_ids_, now), out);
   }
@@ -74,9 +73,9 @@ void RaftNode::check_disk_identity(Instant now, Effects& out) {
   may_complete_ = raft_.set_member_disks(new_cluster_id_, std::move(disks)) || may_complete_;
   raft_.set_founding_level(identity_.founding_level(raft_.membership().as_list(0).members));
   const std::uint64_t newest = identity_.newest_list().version;
-  if (Introduction now_told = identity_.introduction_with_founders();
-      now_told != last_introduction_ || newest != newest_) {
-    last_introduction_ = std::move(now_told);
+  if (Handshake now_told = identity_.handshake_with_founders();
+      now_told != last_handshake_ || newest != newest_) {
+    last_handshake_ = std::move(now_told);
     newest_ = newest;
     ++members_version_;
   }
@@ -84,13 +83,13 @@ void RaftNode::check_disk_identity(Instant now, Effects& out) {
 
 // --- members -------------------------------------------------------------------------------------
 
-MemberList RaftNode::members() const {
+MemberList RaftStore::members() const {
   MemberList list{.leader = diverged_ ? NodeId{} : raft_.leader(), .members = {}};
   for (const NodeId node : raft_.reachable()) {
     const MemberFacts* const facts = raft_.facts_of(node);
     list.members.push_back({.node = node,
                             .address = facts == nullptr ? std::string{} : facts->address,
-                            .standing = standing_in(raft_.membership(), node)});
+                            .state = member_state_in(raft_.membership(), node)});
   }
   list.invited = changes_.invited();
   for (const Member& invited : list.invited) {
@@ -100,14 +99,14 @@ MemberList RaftNode::members() const {
   }
   list.feature_level = identity_.feature_level();
   if (started_ || identity_.has_too_new_data()) {
-    list.introduction = identity_.introduction_with_founders();
+    list.handshake = identity_.handshake_with_founders();
     identity_.add_missed_members(list.members);
   }
   return list;
 }
 
 /// Updates the members that the host gives the transport, and continues a change of the members.
-void RaftNode::update_members(Instant now, Effects& out) {
+void RaftStore::update_members(Instant now, Effects& out) {
   const Raft::ConfigurationMark mark = raft_.configuration_mark();
   const bool moved = mark != seen_configuration_;
   if (moved) {
@@ -119,7 +118,7 @@ void RaftNode::update_members(Instant now, Effects& out) {
 }
 
 /// A configuration was added, removed or committed.
-void RaftNode::learn_members(Instant now, Effects& out) {
+void RaftStore::learn_members(Instant now, Effects& out) {
   const bool awaited_level = identity_.awaits_feature_level();
   identity_.learn(disks_of(raft_.committed_membership()), out);
   check_disk_identity(now, out);
@@ -135,12 +134,12 @@ void RaftNode::learn_members(Instant now, Effects& out) {
   }
   // A new node accepts entries after it learns that a list has its disk.
   for (const NodeId learner : raft_.membership().learners) {
-    identity_.introduce_to(learner, out);
+    identity_.send_handshake_to(learner, out);
   }
 }
 
-/// Founders with unknown disks or addresses may have introduced themselves by now.
-void RaftNode::complete_members(Instant now, Effects& out) {
+/// Founders with unknown disks or addresses may have sent their handshakes by now.
+void RaftStore::complete_members(Instant now, Effects& out) {
   if (!may_complete_ || !raft_.may_propose() || !raft_.knows_commit() || !raft_.settled()) {
     return;
   }

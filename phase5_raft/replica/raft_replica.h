@@ -10,7 +10,7 @@
 #include "common/kv/roles.h"
 #include "common/replica/members/audited.h"
 #include "common/replica/members/members.h"
-#include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/replica/raft_store.h"
 
 namespace kv::raft {
 
@@ -18,18 +18,20 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
  public:
   RaftReplica(NodeId self, std::vector<NodeId> members, RaftReplicaOptions options);
 
-  void restore(ByteView snapshot_chunk) override { node_->restore(snapshot_chunk); }
-  void recover(ByteView record) override { node_->recover(record); }
-  void start(Instant now, Effects& out) override { node_->start(now, out); }
+  void restore(ByteView snapshot_chunk) override { raft_store_->restore(snapshot_chunk); }
+  void recover(ByteView record) override { raft_store_->recover(record); }
+  void start(Instant now, Effects& out) override { raft_store_->start(now, out); }
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;
   void request(Instant now, RequestId id, const Command& command, Effects& out) override;
   void tick(Instant now, Effects& out) override;
-  void see_room(bool has_room) override { has_disk_space_ = has_room; }
-  Instant wake_at() const override { return node_ ? node_->wake_at() : never; }
+  void set_has_space(bool has_disk_space) override { has_disk_space_ = has_disk_space; }
+  Instant wake_at() const override { return raft_store_ ? raft_store_->wake_at() : never; }
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   std::optional<Footprint> footprint() const override;
-  Bytes neutral_record() const override { return node_ ? node_->neutral_record() : Bytes{}; }
+  Bytes neutral_record() const override {
+    return raft_store_ ? raft_store_->neutral_record() : Bytes{};
+  }
   void check_invariants() const override;
   /// Only committed entries are applied, and a majority has them on disk.
   bool answers_need_records() const override { return false; }
@@ -56,16 +58,16 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
   void set_address(const std::string& address);
 
   std::vector<DataDigest> digests() const override;
-  bool has_halted() const override { return node_ && node_->raft().is_contradicted(); }
-  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  bool has_halted() const override { return raft_store_ && raft_store_->raft().is_contradicted(); }
+  void on_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
   /// Returns null while the role is down.
-  const RaftNode* raft_node() const { return node_.get(); }
-  RaftNode* raft_node() { return node_.get(); }
+  const RaftStore* raft_store() const { return raft_store_.get(); }
+  RaftStore* raft_store() { return raft_store_.get(); }
 
  private:
-  std::unique_ptr<RaftNode> new_node();
-  RaftNode& recovering_node();
+  std::unique_ptr<RaftStore> new_node();
+  RaftStore& recovering_node();
   void end_node();
 
   const NodeId self_;
@@ -73,13 +75,13 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
   const RaftReplicaOptions options_;
   std::string address_;
   Random seeds_;  // for the nodes
-  std::unique_ptr<RaftNode> node_;
+  std::unique_ptr<RaftStore> raft_store_;
   std::uint64_t restarts_ = 0;
   bool has_disk_space_ = true;
-  std::optional<DataVerdict> verdict_;    // it outlasts the role
-  MemberList last_members_;               // while the role is down
-  std::unique_ptr<RaftNode> recovering_;  // being recovered
-  std::unique_ptr<RaftNode> snapshot_;    // crashed, but a snapshot of it is being taken
+  std::optional<DataVerdict> verdict_;     // it outlasts the role
+  MemberList last_members_;                // while the role is down
+  std::unique_ptr<RaftStore> recovering_;  // being recovered
+  std::unique_ptr<RaftStore> snapshot_;    // crashed, but a snapshot of it is being taken
 };
 
 }  // namespace kv::raft

@@ -6,7 +6,7 @@
 #include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"
-#include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/replica/raft_store.h"
 #include "phase5_raft/requests/log_command.h"
 
 namespace kv::raft {
@@ -29,7 +29,7 @@ bool has_found_newer_value(const Command& command, const Reply& reply) {
 
 }  // namespace
 
-const char* RaftNode::overload_reason() const {
+const char* RaftStore::overload_reason() const {
   if (waiting_.size() + forwarded_.open() + reads_.waiting() >= options_.requests_max ||
       forwarded_.is_full()) {
     return "too many requests wait";
@@ -42,7 +42,7 @@ const char* RaftNode::overload_reason() const {
 }
 
 /// Appends payload_, the command with its time stamp, to the log. The next tick() replicates it.
-void RaftNode::propose(Instant now, const Command& command, Waiting who, Effects& out) {
+void RaftStore::propose(Instant now, const Command& command, Waiting who, Effects& out) {
   who.commands = commands_in(command);
   if (join_waiting(command, who)) {
     return;
@@ -53,13 +53,13 @@ void RaftNode::propose(Instant now, const Command& command, Waiting who, Effects
   }
   waiting_.push_back(who);
   if (noting(Level::debug)) {
-    note_op("propose", who.index, command, out);
+    log_op("propose", who.index, command, out);
   }
 }
 
 /// If a client retries a command that is under way, both requests wait for the same one. Otherwise
 /// retries would make slow answers even slower.
-bool RaftNode::join_waiting(const Command& command, const Waiting& who) {
+bool RaftStore::join_waiting(const Command& command, const Waiting& who) {
   if (command.origin.client.empty()) {
     return false;
   }
@@ -85,7 +85,7 @@ bool RaftNode::join_waiting(const Command& command, const Waiting& who) {
 
 // --- what the leader must be asked for -----------------------------------------------------------
 
-void RaftNode::flush_forwarded(Instant now, Effects& out) {
+void RaftStore::flush_forwarded(Instant now, Effects& out) {
   if (!forwarded_.has_unsent() || raft_.leader().value == 0) {
     return;
   }
@@ -108,14 +108,14 @@ void RaftNode::flush_forwarded(Instant now, Effects& out) {
   }
 }
 
-void RaftNode::want_flush_of_forwarded(Instant now) {
+void RaftStore::want_flush_of_forwarded(Instant now) {
   if (forwarded_.has_unsent()) {
     want_flush(now);
   }
 }
 
 /// after_step() then applies the entries, and so answers the writes.
-void RaftNode::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
+void RaftStore::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
   if (forwarded.term == Term{}) {
     wire::LogFields fields;
     fields.add("event", "malformed").add("from", from.value).add("why", why_leader_is_too_old);
@@ -126,13 +126,13 @@ void RaftNode::on(Instant now, NodeId from, const Forwarded& forwarded, Effects&
   want_flush_of_forwarded(now);
 }
 
-void RaftNode::on(Instant now, NodeId from, const ReadQuery& query, Effects&) {
+void RaftStore::on(Instant now, NodeId from, const ReadQuery& query, Effects&) {
   if (reads_.on(from, query)) {
     want_flush(now);
   }
 }
 
-void RaftNode::on(Instant, NodeId from, const ReadGrant& granted, Effects& out) {
+void RaftStore::on(Instant, NodeId from, const ReadGrant& granted, Effects& out) {
   reads_.on(from, granted, out);
 }
 
@@ -142,7 +142,7 @@ void RaftNode::on(Instant, NodeId from, const ReadGrant& granted, Effects& out) 
 /// report it as ignored: an earlier copy may have been accepted. Sequence numbers rise within a
 /// boot of the forwarder. The message is for the leader of one term, and a leader remembers the
 /// sequence numbers until it leads another term.
-bool RaftNode::is_new_forward(Instant now, NodeId from, const Forward& forward, Effects& out) {
+bool RaftStore::is_new_forward(Instant now, NodeId from, const Forward& forward, Effects& out) {
   std::vector<SeenBoot>& boots = seen_boots_[from];
   const auto seen = std::ranges::find(boots, forward.boot, &SeenBoot::boot);
   if (seen == boots.end()) {
@@ -162,8 +162,8 @@ bool RaftNode::is_new_forward(Instant now, NodeId from, const Forward& forward, 
 
 /// Applies rules 1 and 2 of forwarded_writes.h to the write in entry_. If it returns true, the
 /// write counts as taken.
-bool RaftNode::is_next_in_order(NodeId from, const Forward& forward,
-                                const ForwardedCommand& write) {
+bool RaftStore::is_next_in_order(NodeId from, const Forward& forward,
+                                 const ForwardedCommand& write) {
   std::uint64_t& taken = std::ranges::find(seen_boots_[from], forward.boot, &SeenBoot::boot)->taken;
   if (write.follows > taken) {
     reply_to(
@@ -180,7 +180,7 @@ bool RaftNode::is_next_in_order(NodeId from, const Forward& forward,
   return true;
 }
 
-void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out) {
+void RaftStore::on(Instant now, NodeId from, const Forward& forward, Effects& out) {
   // Don't reply in these two cases. If we have not led that term since our start, an earlier boot
   // may have accepted a copy. If the message is not new, its first copy gets the reply.
   if (forward.term != led_term_ || !is_new_forward(now, from, forward, out)) {
@@ -205,19 +205,19 @@ void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out
     }
     propose(
         now, entry_.command,
-        {Index{}, raft_.term(), now + options_.request_patience, from, each.number, forward.boot},
+        {Index{}, raft_.term(), now + options_.request_timeout, from, each.number, forward.boot},
         out);
     raft_.expedite_last_entry(from);
   }
   want_flush(now);
 }
 
-void RaftNode::reply_to(NodeId forwarder, ForwardedReply reply, std::uint64_t boot) {
+void RaftStore::reply_to(NodeId forwarder, ForwardedReply reply, std::uint64_t boot) {
   replies_for(forwarder, boot).push_back(std::move(reply));
 }
 
 /// The next tick() sends a Forwarded with the commit index, even if these replies stay empty.
-std::vector<ForwardedReply>& RaftNode::replies_for(NodeId forwarder, std::uint64_t boot) {
+std::vector<ForwardedReply>& RaftStore::replies_for(NodeId forwarder, std::uint64_t boot) {
   auto found = std::ranges::find_if(replies_, [&](const Replies& each) {
     return each.to == forwarder && each.message.boot == boot;
   });
@@ -230,7 +230,7 @@ std::vector<ForwardedReply>& RaftNode::replies_for(NodeId forwarder, std::uint64
 
 /// These replies report what a majority has on disk, or that nothing was done. So they need not
 /// wait for our own disk.
-void RaftNode::flush_replies(Effects& out) {
+void RaftStore::flush_replies(Effects& out) {
   for (Replies& each : replies_) {
     each.message.term = raft_.term();
     each.message.commit = raft_.commit();
@@ -242,12 +242,12 @@ void RaftNode::flush_replies(Effects& out) {
 // --- what is committed ---------------------------------------------------------------------------
 
 /// A follower that lacks more log than the size of the state gets a snapshot, which is cheaper.
-std::size_t RaftNode::log_bytes_worth_keeping() const {
+std::size_t RaftStore::log_bytes_worth_keeping() const {
   return std::min(options_.log_bytes_kept,
                   std::max(options_.log_bytes_worth, machine_->memory_bytes()));
 }
 
-void RaftNode::apply_committed(Effects& out) {
+void RaftStore::apply_committed(Effects& out) {
   if (applied_ >= raft_.commit()) {
     return;
   }
@@ -261,14 +261,14 @@ void RaftNode::apply_committed(Effects& out) {
   }
   free_if_long(reply_);
   resolve_earlier_terms(out);
-  raft_.trim_log(log_bytes_worth_keeping(), options_.image_log_bytes_max);
+  raft_.trim_log(log_bytes_worth_keeping(), options_.transfer_log_bytes_max);
   if (leader_sample_ && leader_sample_->index <= applied_) {
     compare(*leader_sample_, out);
   }
 }
 
 /// Returns how many bytes of the next entry's reply a waiting request can use.
-std::size_t RaftNode::reply_bytes_wanted(const Origin& origin) const {
+std::size_t RaftStore::reply_bytes_wanted(const Origin& origin) const {
   if (!origin.client.empty() || !truncated_.empty() || forwarded_.may_await(origin)) {
     return SIZE_MAX;
   }
@@ -279,14 +279,14 @@ std::size_t RaftNode::reply_bytes_wanted(const Origin& origin) const {
   return waiting.from.value == 0 ? SIZE_MAX : waiting.commands * forwarded_value_bytes_max;
 }
 
-void RaftNode::apply_one(const EntryView& entry, Effects& out) {
+void RaftStore::apply_one(const EntryView& entry, Effects& out) {
   if (entry.kind != EntryKind::command) {
     return;
   }
   check(read_log_command(entry.payload, entry_));  // The leader validated it before proposing.
   machine_->apply(entry_, reply_, reply_bytes_wanted(entry_.command.origin));
   if (noting(Level::debug) && now_ != Instant{}) {
-    note_op("apply", applied_, entry_.command, out);
+    log_op("apply", applied_, entry_.command, out);
   }
   if (!proposed_.empty() && !entry_.command.origin.client.empty()) {
     const auto found = proposed_.find(hash_of_origin(entry_.command.origin));
@@ -316,7 +316,7 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
 }
 
 /// A forwarder gets only the commit index if the result is long, or comes from a disputed state.
-void RaftNode::send_result(const Waiting& waiting, Reply&& reply, Effects& out) {
+void RaftStore::send_result(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
     return out.answers.push_back(
         {RequestId{waiting.number}, reply_after(waiting.repeated, std::move(reply))});
@@ -331,7 +331,7 @@ void RaftNode::send_result(const Waiting& waiting, Reply&& reply, Effects& out) 
 /// Raft 5.3, 5.4: terms never decrease in a log, and applied entries stay. So when an entry of a
 /// later term is applied, a command for an earlier leader has been applied before it, or never will
 /// be. In the second case it can be sent again without a second execution.
-void RaftNode::resolve_earlier_terms(Effects& out) {
+void RaftStore::resolve_earlier_terms(Effects& out) {
   const Term term = *raft_.log().term_at(applied_);
   if (std::exchange(applied_term_, term) == term) {
     return;
@@ -351,7 +351,7 @@ void RaftNode::resolve_earlier_terms(Effects& out) {
 
 /// Entries that were removed from our log may still be in another log, and a later leader may
 /// commit them.
-void RaftNode::collect_truncated() {
+void RaftStore::collect_truncated() {
   const RaftLog& log = raft_.log();
   while (!waiting_.empty() && (waiting_.back().index > log.last() ||
                                (waiting_.back().index > log.base() &&
@@ -363,7 +363,7 @@ void RaftNode::collect_truncated() {
 
 /// This replica received a snapshot instead of single entries. So the results of commands among
 /// those entries are not known here.
-void RaftNode::fail_unseen_writes(Effects& out) {
+void RaftStore::fail_unseen_writes(Effects& out) {
   const auto is_unseen = [&](const Waiting& each) {
     if (each.index <= applied_) {
       send_result(each, outcome(Status::unknown, unseen_reply), out);
@@ -378,7 +378,7 @@ void RaftNode::fail_unseen_writes(Effects& out) {
 
 // --- time ----------------------------------------------------------------------------------------
 
-void RaftNode::expire_writes(Instant now, Effects& out) {
+void RaftStore::expire_writes(Instant now, Effects& out) {
   const auto is_late = [&](const Waiting& each) {
     if (each.until <= now) {
       send_result(each, outcome(Status::unknown, "it was not committed in time"), out);

@@ -14,14 +14,14 @@
 namespace kv::raft {
 
 struct RaftReplicaOptions : RaftOptions {
-  Duration request_patience = std::chrono::seconds{4};        // the timeout of a request
+  Duration request_timeout = std::chrono::seconds{4};         // the timeout of a request
   Duration ask_again_after = std::chrono::milliseconds{100};  // if the leader does not answer
   std::size_t requests_max = 64 * 1024;                       // more than these are unavailable
   /// Requests are refused as unavailable while more log than this is not committed.
   std::size_t commit_lag_bytes_max = 64 * 1024 * 1024;
   /// How much log is kept after a snapshot for the follower that receives it. Beyond it, the
   /// follower needs another snapshot.
-  std::size_t image_log_bytes_max = 256 * 1024 * 1024;
+  std::size_t transfer_log_bytes_max = 256 * 1024 * 1024;
   std::size_t forward_bytes_max = 1024 * 1024;    // in one message, or one command
   std::size_t forwarded_bytes_max = 1024 * 1024;  // in flight to the leader
   /// After this time, an unanswered command stops counting towards forwarded_bytes_max.

@@ -13,7 +13,7 @@
 namespace kv::raft {
 namespace {
 
-constexpr std::size_t places_max = 8;  // for each request that may wait
+constexpr std::size_t positions_max = 8;  // for each request that may wait
 
 constexpr const char* why_unseen = "its reply was not seen here";
 
@@ -31,7 +31,7 @@ bool has_command(const EntryView& entry, ByteView encoded) {
 
 bool ForwardedWrites::is_full() const {
   // A lost request keeps the positions of the later ones.
-  return writes_.size() >= places_max * options_.requests_max ||
+  return writes_.size() >= positions_max * options_.requests_max ||
          bytes_ >= options_.commit_lag_bytes_max;
 }
 
@@ -65,9 +65,9 @@ ForwardedWrites::Write* ForwardedWrites::find(std::uint64_t number) {
   return found.done ? nullptr : &found;
 }
 
-void ForwardedWrites::note_hop(const char* event, const Write& write, const char* side, NodeId peer,
-                               Effects& out) const {
-  if (options_.note_level > Level::debug) {
+void ForwardedWrites::log_hop(const char* event, const Write& write, const char* side, NodeId peer,
+                              Effects& out) const {
+  if (options_.log_level > Level::debug) {
     return;
   }
   if (const auto command = wire::decode<Command>(write.command)) {
@@ -183,7 +183,7 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
       send();
     }
     forward.commands.push_back({each.number, each.command, follows});
-    note_hop("forwarded", each, "to", leader, out);
+    log_hop("forwarded", each, "to", leader, out);
     bytes += each.command.size();
     each.asked = now;
     each.asked_before = each.maybe_taken;
@@ -218,7 +218,7 @@ void ForwardedWrites::on(NodeId from, const Forwarded& forwarded, Effects& out) 
     if (asked == nullptr) {
       continue;
     }
-    note_hop("forward_reply", *asked, "from", from, out);
+    log_hop("forward_reply", *asked, "from", from, out);
     if (each.not_taken == 0) {
       asked->leaders_result = {{from, forwarded.term}, forwarded.commit, each.reply};
       committed_.push_back(each.number);

@@ -126,8 +126,8 @@ class ForwardedWrites {
   void send_again(Write& write);
   void send_again_from(std::uint64_t number);
   void drop_finished();
-  void note_hop(const char* event, const Write& write, const char* side, NodeId peer,
-                Effects& out) const;
+  void log_hop(const char* event, const Write& write, const char* side, NodeId peer,
+               Effects& out) const;
   std::size_t forwarded_bytes(Instant now) const;
 
   const RaftReplicaOptions& options_;

@@ -60,7 +60,7 @@ void Reads::flush(Instant now, Effects& out) {
     begin_query(now);
     asked_.push_back(
         {.number = next_query_++, .index = {}, .asked = now, .reads = std::exchange(fresh_, {})});
-    note_hop("read_query", asked_.back(), "to", raft_.leader(), out);
+    log_hop("read_query", asked_.back(), "to", raft_.leader(), out);
     return ask_leader(asked_.back().number, out);
   }
   // Raft 8: a leader has the latest information on which entries are committed only after it has
@@ -83,9 +83,9 @@ void Reads::ask_leader(std::uint64_t number, Effects& out) const {
   out.send_before_sync(raft_.leader(), encode_message(ReadQuery{.boot = boot_, .number = number}));
 }
 
-void Reads::note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
-                     Effects& out) const {
-  if (options_.note_level > Level::debug) {
+void Reads::log_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
+                    Effects& out) const {
+  if (options_.log_level > Level::debug) {
     return;
   }
   for (const Read& read : batch.reads) {
@@ -142,7 +142,7 @@ void Reads::on(NodeId from, const ReadGrant& granted, Effects& out) {
     return;
   }
   asked->index = granted.index;
-  note_hop("read_grant", *asked, "from", from, out);
+  log_hop("read_grant", *asked, "from", from, out);
   granted_.push_back(std::move(*asked));
   asked_.erase(asked);
 }

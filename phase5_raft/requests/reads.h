@@ -80,8 +80,8 @@ class Reads {
   Instant due(Instant now) const;
   void begin_query(Instant now);
   void flush(Instant now, Effects& out);
-  void note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
-                Effects& out) const;
+  void log_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
+               Effects& out) const;
   void ask_leader(std::uint64_t number, Effects& out) const;
   void grant(Batch&& batch, Effects& out);
   void answer_ready(Instant now, StateMachine& machine, Effects& out);

@@ -51,10 +51,10 @@ void FollowerState::on_contradiction(NodeId leader, Effects& out) {
   }
   out.records.push_back(
       encode_record({.previous = server_.log.last(), .commit = server_.commit}, ByteView{}));
-  note_contradiction(server_, leader, out);
+  log_contradiction(server_, leader, out);
 }
 
-void FollowerState::tell_leader_if_stopping(Effects& out) const {
+void FollowerState::notify_leader_if_stopping(Effects& out) const {
   if (is_stopping_ && server_.leader.value != 0) {
     out.send_before_sync(server_.leader, encode_message(Stopping{.term = server_.term}));
   }

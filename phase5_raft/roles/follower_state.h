@@ -58,7 +58,7 @@ class FollowerState {
   void begin_stopping() { is_stopping_ = true; }
   bool is_stopping() const { return is_stopping_; }
   /// Sends Stopping to the leader if this server is about to stop. A leader must not call it.
-  void tell_leader_if_stopping(Effects& out) const;
+  void notify_leader_if_stopping(Effects& out) const;
 
  private:
   const ServerView server_;

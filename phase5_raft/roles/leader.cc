@@ -186,7 +186,7 @@ bool Leader::report_lost_entries(const Follower& follower, const Appended& rejec
 
 void Leader::on_commit(Instant now, Effects& out) {
   disk_.on_commit(now, server_.commit);
-  note_commit(server_, now, now - commit_progress_at_, followers_, out);
+  log_commit(server_, now, now - commit_progress_at_, followers_, out);
   commit_progress_at_ = now;
   if (server_.tuning != nullptr) {
     server_.tuning->on_commit(out);

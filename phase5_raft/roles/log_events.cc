@@ -12,7 +12,7 @@ namespace kv::raft {
 namespace {
 
 bool is_logged(const ServerView& server, Level level) {
-  return level >= server.options.note_level;
+  return level >= server.options.log_level;
 }
 
 /// Begins an event with its name and the current term.
@@ -30,7 +30,7 @@ void log_event(Effects& out, Level level, wire::LogFields fields) {
 
 // --- roles and elections -------------------------------------------------------------------------
 
-void note_start(const ServerView& server, Effects& out) {
+void log_start(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "raft_start")
                 .add("last", server.log.last().value)
@@ -38,22 +38,22 @@ void note_start(const ServerView& server, Effects& out) {
                 .add("members", server.membership().text()));
 }
 
-void note_follower(const ServerView& server, NodeId leader, std::string_view was, Effects& out) {
+void log_follower(const ServerView& server, NodeId leader, std::string_view was, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "follower").add("leader", leader.value).add("was", was));
 }
 
-void note_leader_given_up(const ServerView& server, Effects& out) {
+void log_leader_given_up(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "leader_given_up").add("leader", server.leader.value));
 }
 
-void note_pre_candidate(const ServerView& server, Effects& out) {
+void log_pre_candidate(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "pre_candidate").add("last", server.log.last().value));
 }
 
-void note_candidate(const ServerView& server, Effects& out) {
+void log_candidate(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "candidate")
                 .add("last", server.log.last().value)
@@ -62,8 +62,8 @@ void note_candidate(const ServerView& server, Effects& out) {
 
 /// The reasons are in the order of Raft::may_vote_for(). A pre-vote needs a later term and a good
 /// log.
-void note_vote(const ServerView& server, NodeId candidate, const RequestVote& request, bool granted,
-               Effects& out) {
+void log_vote(const ServerView& server, NodeId candidate, const RequestVote& request, bool granted,
+              Effects& out) {
   if (!is_logged(server, Level::debug) || (request.pre && granted)) {
     return;
   }
@@ -81,7 +81,7 @@ void note_vote(const ServerView& server, NodeId candidate, const RequestVote& re
   log_event(out, Level::debug, std::move(fields));
 }
 
-void note_leader(const ServerView& server, std::size_t votes, Effects& out) {
+void log_leader(const ServerView& server, std::size_t votes, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "leader")
                 .add("votes", votes)
@@ -91,7 +91,7 @@ void note_leader(const ServerView& server, std::size_t votes, Effects& out) {
                 .add("members", server.membership().text()));
 }
 
-void note_step_down(const ServerView& server, const char* why, Effects& out) {
+void log_step_down(const ServerView& server, const char* why, Effects& out) {
   log_event(out, Level::warn,
             event_in_term(server, "step_down")
                 .add("why", why)
@@ -101,8 +101,8 @@ void note_step_down(const ServerView& server, const char* why, Effects& out) {
 
 // --- the follower's log --------------------------------------------------------------------------
 
-void note_refusal(const ServerView& server, NodeId leader, const AppendEntries& append,
-                  Effects& out) {
+void log_refusal(const ServerView& server, NodeId leader, const AppendEntries& append,
+                 Effects& out) {
   if (is_logged(server, Level::debug)) {
     log_event(out, Level::debug,
               event_in_term(server, "append_refused")
@@ -112,7 +112,7 @@ void note_refusal(const ServerView& server, NodeId leader, const AppendEntries& 
   }
 }
 
-void note_truncation(const ServerView& server, Index kept, Effects& out) {
+void log_truncation(const ServerView& server, Index kept, Effects& out) {
   if (is_logged(server, Level::debug)) {
     log_event(out, Level::debug,
               event_in_term(server, "truncate")
@@ -122,7 +122,7 @@ void note_truncation(const ServerView& server, Index kept, Effects& out) {
   }
 }
 
-void note_append(const ServerView& server, Effects& out) {
+void log_append(const ServerView& server, Effects& out) {
   if (is_logged(server, Level::debug)) {
     log_event(out, Level::debug,
               event_in_term(server, "append")
@@ -131,12 +131,12 @@ void note_append(const ServerView& server, Effects& out) {
   }
 }
 
-void note_bad_message(const ServerView& server, const char* name, Effects& out) {
+void log_bad_message(const ServerView& server, const char* name, Effects& out) {
   log_event(out, Level::error,
             wire::LogFields{}.add("event", name).add("from", server.leader.value));
 }
 
-void note_contradiction(const ServerView& server, NodeId leader, Effects& out) {
+void log_contradiction(const ServerView& server, NodeId leader, Effects& out) {
   log_event(out, Level::error,
             wire::LogFields{}
                 .add("event", contradicted_event)
@@ -147,7 +147,7 @@ void note_contradiction(const ServerView& server, NodeId leader, Effects& out) {
 
 // --- the leader's log ----------------------------------------------------------------------------
 
-void note_match(const ServerView& server, NodeId from, Index before, Index match, Effects& out) {
+void log_match(const ServerView& server, NodeId from, Index before, Index match, Effects& out) {
   if (match > before && is_logged(server, Level::debug)) {
     log_event(
         out, Level::debug,
@@ -155,8 +155,8 @@ void note_match(const ServerView& server, NodeId from, Index before, Index match
   }
 }
 
-void note_commit(const ServerView& server, Instant now, Duration took, const Followers& followers,
-                 Effects& out) {
+void log_commit(const ServerView& server, Instant now, Duration took, const Followers& followers,
+                Effects& out) {
   const Level level = level_of_wait(took);
   if (!is_logged(server, level)) {
     return;
@@ -173,7 +173,7 @@ void note_commit(const ServerView& server, Instant now, Duration took, const Fol
                 .add("us", took.count()));
 }
 
-void note_membership(const ServerView& server, const Membership& next, Effects& out) {
+void log_membership(const ServerView& server, const Membership& next, Effects& out) {
   log_event(out, Level::info,
             event_in_term(server, "membership")
                 .add("index", server.log.last().value + 1)

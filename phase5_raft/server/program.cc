@@ -35,7 +35,7 @@ void add_flags(host::Flags& flags, RaftReplicaOptions& options) {
 std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaOptions options) {
   options.heartbeat_every = options.election_timeout / 8;
   options.seed = settings.seed;
-  options.note_level = settings.note_level;
+  options.log_level = settings.log_level;
   options.disks.mark_after = settings.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = settings.feature_level_max;
   options.tells_first_commit = true;
@@ -44,56 +44,57 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaO
   return replica;
 }
 
-const RaftNode* raft_node_of(const Replica& replica) {
-  return static_cast<const RaftReplica&>(replica).raft_node();
+const RaftStore* raft_store_of(const Replica& replica) {
+  return static_cast<const RaftReplica&>(replica).raft_store();
 }
 
 /// A gauge of the role; 0 while it is down.
 template <typename Read>
 std::function<double(const Replica&)> gauge(Read read) {
   return [read](const Replica& replica) {
-    const RaftNode* raft_node = raft_node_of(replica);
-    return raft_node == nullptr ? 0.0 : static_cast<double>(read(*raft_node));
+    const RaftStore* raft_store = raft_store_of(replica);
+    return raft_store == nullptr ? 0.0 : static_cast<double>(read(*raft_store));
   };
 }
 
 std::vector<host::ReplicaGauge> gauges() {
   return {
       {"raft_term", "The current term.",
-       gauge([](const RaftNode& raft_node) { return raft_node.raft().term().value; }),
+       gauge([](const RaftStore& raft_store) { return raft_store.raft().term().value; }),
        true},  // `quintet ctl` uses it to find the newer of two leaders
       {"raft_leader", "The leader of this term, as far as known; 0: none.",
-       gauge([](const RaftNode& raft_node) { return raft_node.raft().leader().value; })},
+       gauge([](const RaftStore& raft_store) { return raft_store.raft().leader().value; })},
       {"raft_last_index", "The last index in the log.",
-       gauge([](const RaftNode& raft_node) { return raft_node.raft().log().last().value; })},
+       gauge([](const RaftStore& raft_store) { return raft_store.raft().log().last().value; })},
       {"raft_commit_index", "How far it is committed, and applied.",
-       gauge([](const RaftNode& raft_node) { return raft_node.raft().commit().value; })},
+       gauge([](const RaftStore& raft_store) { return raft_store.raft().commit().value; })},
       {"raft_voters", "How many vote, by the last configuration in the log.",
-       gauge(
-           [](const RaftNode& raft_node) { return raft_node.raft().membership().voters.size(); })},
+       gauge([](const RaftStore& raft_store) {
+         return raft_store.raft().membership().voters.size();
+       })},
       {"raft_log_bytes", "Of the log that is in memory.",
-       gauge([](const RaftNode& raft_node) { return raft_node.raft().log().bytes(); })},
+       gauge([](const RaftStore& raft_store) { return raft_store.raft().log().bytes(); })},
   };
 }
 
 rpc::ReplicaProgress progress_of(const Replica& replica) {
-  const RaftNode* raft_node = raft_node_of(replica);
-  if (raft_node == nullptr) {
+  const RaftStore* raft_store = raft_store_of(replica);
+  if (raft_store == nullptr) {
     return {};
   }
-  const std::uint64_t applied = raft_node->applied().value;
+  const std::uint64_t applied = raft_store->applied().value;
   return {.applied_entries = applied,
-          .lag_entries = std::max(raft_node->raft().commit_heard().value, applied) - applied,
-          .store_bytes = raft_node->machine().memory_bytes(),
-          .store_used_bytes = raft_node->machine().store().used_bytes(),
-          .store_items = raft_node->machine().size()};
+          .lag_entries = std::max(raft_store->raft().commit_heard().value, applied) - applied,
+          .store_bytes = raft_store->machine().memory_bytes(),
+          .store_used_bytes = raft_store->machine().store().used_bytes(),
+          .store_items = raft_store->machine().size()};
 }
 
 /// A write would succeed: there is a leader, and this replica's state equals the leader's.
 bool serving(const Replica& replica) {
-  const RaftNode* raft_node = raft_node_of(replica);
-  return raft_node != nullptr && raft_node->raft().leader().value != 0 && !raft_node->diverged() &&
-         raft_node->identity().may_vote();
+  const RaftStore* raft_store = raft_store_of(replica);
+  return raft_store != nullptr && raft_store->raft().leader().value != 0 &&
+         !raft_store->diverged() && raft_store->identity().may_vote();
 }
 
 }  // namespace

@@ -19,7 +19,7 @@ void EffectRules::before(const Effects& out) {
   sends_before_ = out.sends.size();
 }
 
-void EffectRules::after(Instant now, const RaftNode& node, ByteView received, const Effects& out) {
+void EffectRules::after(Instant now, const RaftStore& node, ByteView received, const Effects& out) {
   now_ = now;
   const Raft& raft = node.raft();
   const bool speaks = node.identity().may_vote();
@@ -51,7 +51,7 @@ void EffectRules::after(Instant now, const RaftNode& node, ByteView received, co
 }
 
 /// Only a half received snapshot is a reason. Otherwise a slow follower makes the journal grow.
-void EffectRules::after_refused_snapshot(const RaftNode& node) {
+void EffectRules::after_refused_snapshot(const RaftStore& node) {
   require(node.raft().receiving_snapshot(now_), "no_other_replica_delays_a_snapshot");
 }
 
@@ -65,7 +65,7 @@ void EffectRules::check_record(ByteView bytes) {
   }
 }
 
-void EffectRules::check_send(const RaftNode& node, ByteView bytes) {
+void EffectRules::check_send(const RaftStore& node, ByteView bytes) {
   const std::optional<Message> message = decode_message(bytes);
   if (const auto* const vote = decoded_as<Vote>(message)) {
     require(node.identity().may_vote() || !vote->granted, "only_a_members_disk_votes");

@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <optional>
 
-#include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/replica/raft_store.h"
 
 namespace kv::raft {
 
@@ -19,16 +19,16 @@ class EffectRules {
   /// The simulator calls this before each call that appends to `out`.
   void before(const Effects& out);
   /// Checks the effects of that call. `received` is its message, or empty.
-  void after(Instant now, const RaftNode& node, ByteView received, const Effects& out);
+  void after(Instant now, const RaftStore& node, ByteView received, const Effects& out);
   /// The simulator calls this after begin_snapshot() has returned false.
-  void after_refused_snapshot(const RaftNode& node);
+  void after_refused_snapshot(const RaftStore& node);
 
   /// Returns the name of the first rule that was broken, or null.
   const char* broken() const { return broken_; }
 
  private:
   void check_record(ByteView bytes);
-  void check_send(const RaftNode& node, ByteView bytes);
+  void check_send(const RaftStore& node, ByteView bytes);
   void check_timer(const Raft& raft);
   void require(bool holds, const char* rule);
 

@@ -34,14 +34,14 @@ class RaftProperties {
   void down(NodeId node) { seen_.erase(node.value); }
 
  private:
-  struct Place {
+  struct EntryId {
     std::uint64_t index;
     std::uint64_t term;
-    bool operator==(const Place&) const = default;
+    bool operator==(const EntryId&) const = default;
   };
-  struct PlaceHash {
-    std::size_t operator()(const Place& place) const noexcept {
-      return place.index * 0x9e3779b97f4a7c15 ^ place.term;
+  struct EntryIdHash {
+    std::size_t operator()(const EntryId& id) const noexcept {
+      return id.index * 0x9e3779b97f4a7c15 ^ id.term;
     }
   };
   struct Content {
@@ -69,7 +69,7 @@ class RaftProperties {
   std::optional<BrokenProperty> check_state(Index applied, std::uint64_t checksum);
 
   std::unordered_map<std::uint64_t, NodeId> leaders_;  // for each term
-  std::unordered_map<Place, Content, PlaceHash> entries_;
+  std::unordered_map<EntryId, Content, EntryIdHash> entries_;
   std::vector<Committed> committed_;  // at index - 1
   std::unordered_map<std::uint64_t, std::uint64_t>
       states_;                                    // checksums, by the number of applied entries

@@ -25,10 +25,10 @@ RaftReplicaOptions short_options() {
   RaftReplicaOptions options;
   options.heartbeat_every = milliseconds{20};
   options.election_timeout = milliseconds{150};
-  options.image_resend_after = milliseconds{100};
-  options.image_patience = milliseconds{800};
+  options.snapshot_resend_after = milliseconds{100};
+  options.snapshot_transfer_timeout = milliseconds{800};
   options.ask_again_after = milliseconds{40};
-  options.request_patience = milliseconds{1500};
+  options.request_timeout = milliseconds{1500};
   options.in_flight_bytes_max = 32 * 1024;
   options.in_flight_max = 8;
   options.log_bytes_kept = 8 * 1024;
@@ -86,8 +86,8 @@ class RuledReplica final : public RaftReplica {
   }
   bool begin_snapshot() override {
     const bool begun = RaftReplica::begin_snapshot();
-    if (!begun && raft_node() != nullptr) {
-      rules_.after_refused_snapshot(*raft_node());
+    if (!begun && raft_store() != nullptr) {
+      rules_.after_refused_snapshot(*raft_store());
     }
     return begun;
   }
@@ -96,8 +96,8 @@ class RuledReplica final : public RaftReplica {
 
  private:
   void after_call(Instant now, ByteView received, const Effects& out) {
-    if (raft_node() != nullptr) {
-      rules_.after(now, *raft_node(), received, out);
+    if (raft_store() != nullptr) {
+      rules_.after(now, *raft_store(), received, out);
     }
   }
 
@@ -106,17 +106,17 @@ class RuledReplica final : public RaftReplica {
 
 class RaftSimulation final : public sim::OperatedProtocol {
  public:
-  RaftSimulation(Level note_level, bool operated, std::size_t append_bytes_max)
-      : OperatedProtocol(operated), note_level_(note_level), append_bytes_max_(append_bytes_max) {}
+  RaftSimulation(Level log_level, bool operated, std::size_t append_bytes_max)
+      : OperatedProtocol(operated), log_level_(log_level), append_bytes_max_(append_bytes_max) {}
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
-    raft_nodes_.erase(self.value);
+    raft_stores_.erase(self.value);
     silent_.resize(nodes);
     copies_.restart(self);
     const Flags flags = flags_of(self, nodes, seed);
     RaftReplicaOptions options = options_;
     options.seed = flags.seed;
-    options.note_level = note_level_;
+    options.log_level = log_level_;
     options.append_bytes_max = append_bytes_max_;
     options.forward_bytes_max /= scale_;
     options.forwarded_bytes_max /= scale_;
@@ -137,38 +137,38 @@ class RaftSimulation final : public sim::OperatedProtocol {
   void use_default_limits() override { append_bytes_max_ = RaftOptions{}.append_bytes_max; }
   void limit_turn_work(std::uint64_t work) override { options_.turn_work_max = work; }
   const Store* store_of(const Replica& replica) const override {
-    const RaftNode* const raft_node = static_cast<const RaftReplica&>(replica).raft_node();
-    return raft_node != nullptr ? &raft_node->machine().store() : nullptr;
+    const RaftStore* const raft_store = static_cast<const RaftReplica&>(replica).raft_store();
+    return raft_store != nullptr ? &raft_store->machine().store() : nullptr;
   }
 
-  void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
-    RaftNode::write_first_snapshot(state, on_piece);
+  void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) override {
+    RaftStore::write_first_snapshot(state, on_chunk);
   }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
     const auto* replica = static_cast<const RaftReplica*>(replicas[stepped.value - 1]);
-    const RaftNode* raft_node = replica == nullptr ? nullptr : replica->raft_node();
-    if (raft_node == nullptr) {
+    const RaftStore* raft_store = replica == nullptr ? nullptr : replica->raft_store();
+    if (raft_store == nullptr) {
       silent_[stepped.value - 1] = false;
       properties_.down(stepped);
       return std::nullopt;
     }
-    silent_[stepped.value - 1] = !raft_node->identity().may_vote();
+    silent_[stepped.value - 1] = !raft_store->identity().may_vote();
     if (const char* const rule =
             operated() ? static_cast<const RuledReplica*>(replica)->rules().broken() : nullptr) {
       return sim::Violation{.invariant = rule,
                             .detail = "node " + std::to_string(stepped.value) + " broke this rule"};
     }
-    if (auto broken = check_disk(stepped, raft_node->identity())) {
+    if (auto broken = check_disk(stepped, raft_store->identity())) {
       return broken;
     }
-    if (auto broken = operated() ? copies_.check(stepped, raft_node->identity()) : std::nullopt) {
+    if (auto broken = operated() ? copies_.check(stepped, raft_store->identity()) : std::nullopt) {
       return broken;
     }
-    const bool fresh = std::exchange(raft_nodes_[stepped.value], raft_node) != raft_node;
-    if (auto broken = properties_.after_step(raft_node->raft(), fresh, raft_node->applied(),
-                                             raft_node->checksum())) {
+    const bool fresh = std::exchange(raft_stores_[stepped.value], raft_store) != raft_store;
+    if (auto broken = properties_.after_step(raft_store->raft(), fresh, raft_store->applied(),
+                                             raft_store->checksum())) {
       return sim::Violation{.invariant = broken->name, .detail = broken->detail};
     }
     return std::nullopt;
@@ -180,12 +180,12 @@ class RaftSimulation final : public sim::OperatedProtocol {
   }
 
   std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const override {
-    const RaftNode* const raft_node = static_cast<const RaftReplica&>(replica).raft_node();
+    const RaftStore* const raft_store = static_cast<const RaftReplica&>(replica).raft_store();
     std::vector<DisksOfCluster> lists;
-    if (raft_node == nullptr) {
+    if (raft_store == nullptr) {
       return lists;
     }
-    const Raft& raft = raft_node->raft();
+    const Raft& raft = raft_store->raft();
     const auto add = [&lists](Index index, const Membership& membership) {
       for (const std::vector<NodeId>* voters : {&membership.outgoing, &membership.voters}) {
         if (!voters->empty()) {
@@ -222,10 +222,10 @@ class RaftSimulation final : public sim::OperatedProtocol {
   }
 
   RaftReplicaOptions options_ = short_options();
-  Level note_level_;
+  Level log_level_;
   std::size_t append_bytes_max_;
   std::size_t scale_ = 1;
-  std::map<std::uint32_t, const RaftNode*> raft_nodes_;
+  std::map<std::uint32_t, const RaftStore*> raft_stores_;
   sim::OlderCopies copies_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk
   std::map<std::uint32_t, std::uint64_t> disks_;  // by node: the disk on which it took part
@@ -234,9 +234,9 @@ class RaftSimulation final : public sim::OperatedProtocol {
 
 }  // namespace
 
-std::unique_ptr<sim::Protocol> make_simulated_raft(Level note_level, bool operated,
+std::unique_ptr<sim::Protocol> make_simulated_raft(Level log_level, bool operated,
                                                    std::size_t append_bytes_max) {
-  return std::make_unique<RaftSimulation>(note_level, operated, append_bytes_max);
+  return std::make_unique<RaftSimulation>(log_level, operated, append_bytes_max);
 }
 
 }  // namespace kv::raft

@@ -155,7 +155,7 @@ void* kv::allocate_value(std::size_t bytes) {
 }
 
 /// The pages of a growing collection move from size to size. The thread's cache would fill their
-/// old places again, and keep half-empty slabs alive: a large hash would take a third more.
+/// old addresses again, and keep half-empty slabs alive: a large hash would take a third more.
 void kv::free_value(void* memory) {
   if (is_under_valgrind) {
     std::free(memory);

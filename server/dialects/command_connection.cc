@@ -53,8 +53,8 @@ void CommandConnection::on_output_size(std::size_t bytes) {
   }
 }
 
-bool CommandConnection::may_go_on() {
-  if (requests_left_ == 0 || !has_room()) {
+bool CommandConnection::may_continue() {
+  if (requests_left_ == 0 || !has_output_space()) {
     return false;
   }
   --requests_left_;

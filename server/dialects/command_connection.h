@@ -39,8 +39,8 @@ class CommandConnection final : public Connection, private commands::Owner {
 
   commands::Runner& runner() override { return runner_; }
   Service::Done later() override;
-  bool may_go_on() override;
-  bool has_room() override { return output_->size() < output_bytes_max(); }
+  bool may_continue() override;
+  bool has_output_space() override { return output_->size() < output_bytes_max(); }
   void malformed(std::size_t bytes) override;
   std::function<void()> waker() override;
   void wake_at(Instant at) override;

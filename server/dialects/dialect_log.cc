@@ -29,7 +29,7 @@ void DialectLog::log_write(Verb verb, std::string_view key) {
     line.add("key", key.substr(0, key_bytes_max));
   }
   log_.write(Level::info, line.text());
-  pause_check_.arm(pause_least);
+  pause_check_.arm(pause_min);
 }
 
 void DialectLog::end_span() {
@@ -43,7 +43,7 @@ void DialectLog::end_span() {
 
 void DialectLog::check_for_pause() {
   if (std::exchange(has_news_, false) || writers_ > 0) {
-    return pause_check_.arm(pause_least);
+    return pause_check_.arm(pause_min);
   }
   if (span_ != 0) {
     end_span();

@@ -20,7 +20,7 @@ class DialectLog {
  public:
   /// It names so many keys between two pauses of the writes.
   static constexpr std::uint32_t keys_max = 64;
-  static constexpr Duration pause_least = std::chrono::seconds{1};
+  static constexpr Duration pause_min = std::chrono::seconds{1};
 
   /// The writes of one client. The log must outlive it.
   class Client {

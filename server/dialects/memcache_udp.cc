@@ -33,7 +33,7 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   void feed(ByteView text) {
     conversation.end_input();
     conversation.feed(text, answer, *this);
-    if (!has_room()) {
+    if (!has_output_space()) {
       conversation.close_input();  // the client gets only an error
     }
     if (done()) {
@@ -46,11 +46,11 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   Service::Done later() override {
     return [this](const Reply& reply) { owner.late_.put({.exchange = this, .reply = reply}); };
   }
-  bool may_go_on() override {
-    owner.context_.counters.commands.add(has_room() ? 1 : 0);
-    return has_room();
+  bool may_continue() override {
+    owner.context_.counters.commands.add(has_output_space() ? 1 : 0);
+    return has_output_space();
   }
-  bool has_room() override { return answer.size() <= answer_bytes_max; }
+  bool has_output_space() override { return answer.size() <= answer_bytes_max; }
   void malformed(std::size_t) override { owner.context_.counters.malformed.add(); }
   void write_begins(Verb verb, ByteView key) override { writes.write_begins(verb, key); }
   void outcome_is_unknown() override { writes.write_is_unknown(); }
@@ -115,7 +115,7 @@ void MemcacheUdp::again() {
 /// Reads one datagram. Returns whether more may wait.
 bool MemcacheUdp::receive() {
   iovec buffer{.iov_base = input_.get(), .iov_len = input_bytes_max};
-  ControlRoom control;
+  ControlBuffer control;
   sockaddr_in6 from{};
   msghdr header{.msg_name = &from,
                 .msg_namelen = sizeof from,
@@ -171,7 +171,7 @@ void MemcacheUdp::send(const Exchange& exchange) {
     sockaddr_in6 to = exchange.from;
     msghdr header{
         .msg_name = &to, .msg_namelen = exchange.from_bytes, .msg_iov = &buffer, .msg_iovlen = 1};
-    ControlRoom control;
+    ControlBuffer control;
     if (brings_destinations(socket_.number())) {
       send_from(exchange.local, header, control);
     }

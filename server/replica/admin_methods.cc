@@ -69,11 +69,11 @@ ServerStatus status_from(const ReplicaParts& parts) {
                       .phase = static_cast<std::uint32_t>(parts.program.phase),
                       .cluster = parts.flags.cluster,
                       .why_unhealthy = parts.shared.door().health().why.value_or(""),
-                      .disk = members.introduction.disk,
-                      .standing = members.introduction.standing,
-                      .address = members.introduction.address,
+                      .disk = members.handshake.disk,
+                      .state = members.handshake.state,
+                      .address = members.handshake.address,
                       .members = members,
-                      .committed = members.introduction.list};
+                      .committed = members.handshake.list};
   for (const host::Metric& metric : parts.shared.door().metrics()) {
     status.metrics.push_back(
         {.name = metric.label.empty() ? metric.name : metric.name + "{" + metric.label + "}",

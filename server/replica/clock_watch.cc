@@ -15,7 +15,7 @@ ClockReport ClockWatch::read_own_clock() {
   for (Instant before = host::run_now();;) {
     const Duration utc = host::wall_now().time_since_epoch();
     const Instant after = host::run_now();
-    if (after - std::exchange(before, after) < StoreTime::ahead_least / 2) {
+    if (after - std::exchange(before, after) < StoreTime::ahead_min / 2) {
       return clock_.report(self_, {.utc = utc, .memory_max = memory_max_}, after);
     }
   }
@@ -67,7 +67,7 @@ void ClockWatch::set_members(std::vector<NodeId> members) {
 void ClockWatch::set_members(const MemberList& list) {
   std::vector<NodeId> voters;
   for (const Member& member : list.members) {
-    if (member.standing >= MemberStanding::voter) {
+    if (member.state >= MemberState::voter) {
       voters.push_back(member.node);
     }
   }

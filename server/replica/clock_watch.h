@@ -39,7 +39,7 @@ class ClockWatch {
   /// Makes the voters of `list` the members. A list without voters changes nothing.
   void set_members(const MemberList& list);
 
-  /// See HostDriver::stamp().
+  /// See LoopEnvironment::stamp().
   Stamp stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms);
   /// Returns how far the store's time is ahead of the members' clocks; 0 if that is unknown.
   std::uint64_t time_ahead_ms();

@@ -37,11 +37,11 @@ std::string replicas_do_not(const std::vector<NodeId>& nodes, std::string_view w
 }
 
 bool disk_waits(const MemberList& members) {
-  return members.introduction.standing == DiskStanding::waiting;
+  return members.handshake.state == DiskMemberState::waiting;
 }
 
 std::string why_program_is_too_old(const MemberList& members) {
-  return why_too_old(members.feature_level, members.introduction.feature_level_max);
+  return why_too_old(members.feature_level, members.handshake.feature_level_max);
 }
 
 /// The voters that can't work with this replica, by reason.
@@ -67,7 +67,7 @@ Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
                      const PeerContacts& contacts, Instant now) {
   Absences found;
   for (const Member& member : members.members) {
-    if (member.standing != MemberStanding::voter) {
+    if (member.state != MemberState::voter) {
       continue;
     }
     ++found.voters;
@@ -275,7 +275,7 @@ std::vector<NodeId> voters_with(PeerTrouble trouble, const ReplicaSetup& setup,
   std::vector<NodeId> found;
   for (const Member& member : members.members) {
     const auto call = contacts.calls.find(member.node);
-    if (member.standing == MemberStanding::voter && call != contacts.calls.end() &&
+    if (member.state == MemberState::voter && call != contacts.calls.end() &&
         call->second.trouble == trouble && now - call->second.trouble_at < setup.silence_max) {
       found.push_back(member.node);
     }
@@ -290,7 +290,7 @@ std::vector<NodeId> voters_unreached(const MemberList& members, const PeerContac
   std::vector<NodeId> found;
   for (const Member& member : members.members) {
     const auto link = std::ranges::find(contacts.links, member.node, &PeerContact::node);
-    if (member.standing == MemberStanding::voter && link != contacts.links.end() &&
+    if (member.state == MemberState::voter && link != contacts.links.end() &&
         (link->connected_since == never || link->answered < since) && link->polled < since) {
       found.push_back(member.node);
     }
@@ -360,7 +360,7 @@ bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
 }
 
 Result<> accept_data(const std::string& directory, const MemberList& members) {
-  if (members.is_too_old() && members.introduction.disk == 0) {
+  if (members.is_too_old() && members.handshake.disk == 0) {
     return Error{directory + " is too new: " + why_program_is_too_old(members)};
   }
   return {};
@@ -375,7 +375,7 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
     return {};
   }
   const Absences absent = absences_of(setup, members, contacts, now);
-  const bool founding = members.introduction.standing == DiskStanding::founding;
+  const bool founding = members.handshake.state == DiskMemberState::founding;
   const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
   const std::size_t present = absent.voters - absent.missing.size();
   // Peers normally can answer this replica over the connections that it opened itself. They don't

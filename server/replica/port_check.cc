@@ -14,7 +14,7 @@ namespace kv::rpc {
 Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
   std::optional<Error> first;
   std::vector<std::string> taken;  // collects all ports in use, so that one correction is enough
-  const auto note_failure = [&](const std::string& flag, const Error& error) {
+  const auto record_failure = [&](const std::string& flag, const Error& error) {
     if (!first) {
       first = error;
     }
@@ -29,7 +29,7 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
           ". --rpc must be an address of this machine: correct --rpc, or check that --node names "
           "the replica that runs here";
     }
-    note_failure("--rpc", error);
+    record_failure("--rpc", error);
   }
   std::vector<host::Descriptor> held;  // kept open, so that two flags with one port fail here
   for (const auto& [name, endpoint] : {std::pair{"tcp", server.tcp},
@@ -42,12 +42,12 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     if (auto socket = sockets::listen_tcp(endpoint, name)) {
       held.push_back(std::move(*socket));
     } else {
-      note_failure(std::string{"--"} + name, socket.error());
+      record_failure(std::string{"--"} + name, socket.error());
     }
   }
   if (!server.udp.off) {
     if (const auto bound = sockets::bind_udp(server.udp, 1); !bound) {
-      note_failure("--udp", bound.error());
+      record_failure("--udp", bound.error());
     }
   }
   if (!first) {

@@ -64,7 +64,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
           : recording_program(program, settings.record, {argv + 1, argv + argc});
   // The time limit is two drain timeouts: one to finish the requests on the client ports, and then
   // one for the replica's host.
-  return sockets::run_server(program.name, 2 * settings.drain_patience,
+  return sockets::run_server(program.name, 2 * settings.drain_timeout,
                              server_options_of(served, settings));
 }
 

@@ -56,8 +56,8 @@ void declare_disk_max(host::Flags& flags, ReplicaFlags& target) {
             "the quota of --data: the replica treats that directory as a volume of this size; 0: "
             "no quota");
   flags.finally([&]() -> Result<> {
-    constexpr std::uint64_t bytes_least = std::uint64_t{2} * 1024 * 1024;
-    if (target.disk_max.value > 0 && target.disk_max.value < bytes_least) {
+    constexpr std::uint64_t bytes_min = std::uint64_t{2} * 1024 * 1024;
+    if (target.disk_max.value > 0 && target.disk_max.value < bytes_min) {
       return Error{"--disk-max: even an empty replica needs 2MiB; give a size such as 10GiB, or 0"};
     }
     return {};
@@ -101,10 +101,10 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   declare_snapshots(flags, target);
   declare_disk_max(flags, target);
   flags.topic("Limits and timeouts");
-  flags.add("--answer-timeout", target.answer_patience,
+  flags.add("--answer-timeout", target.answer_timeout,
             "how long a request may take before it is answered with UNKNOWN or UNAVAILABLE. Under "
             "overload, a write may first wait this long in a queue");
-  flags.add("--drain-timeout", target.drain_patience,
+  flags.add("--drain-timeout", target.drain_timeout,
             "after SIGTERM: how long the server may take to answer the requests that have arrived");
   flags.topic("Debugging");
   flags.add("--record", target.record,

@@ -23,8 +23,8 @@ struct ReplicaFlags {
   std::uint64_t connections_max = 10'000;
   host::ByteCount snapshot_every{256 * 1024 * 1024};
   std::uint64_t segment_bytes = 32 * 1024 * 1024;  // the journal's files grow to this length
-  Duration answer_patience = std::chrono::seconds{5};
-  Duration drain_patience = std::chrono::seconds{5};
+  Duration answer_timeout = std::chrono::seconds{5};
+  Duration drain_timeout = std::chrono::seconds{5};
   std::uint64_t feature_level_max = newest_feature_level;
   bool founds = false;  // --found: only prepare the directory (founding.h), and serve nothing
   std::string record;   // a folder for recordings; empty: none

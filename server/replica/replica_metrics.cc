@@ -108,12 +108,11 @@ void append_replica_metrics(const host::ReplicaHost& host,
   const MemberList members = host.members();
   add(metrics, Kind::gauge, "feature_level", "The cluster's feature level", members.feature_level);
   add(metrics, Kind::gauge, "feature_level_max",
-      "The highest feature level that this program supports",
-      members.introduction.feature_level_max);
+      "The highest feature level that this program supports", members.handshake.feature_level_max);
   add(metrics, Kind::gauge, "disk_refused",
       "1 if this replica is not a member: its disk was refused, or its node was removed or is not "
       "added yet",
-      members.introduction.standing == DiskStanding::waiting ? 1 : 0);
+      members.handshake.state == DiskMemberState::waiting ? 1 : 0);
   for (std::size_t i = 0; i < gauges.size(); ++i) {
     metrics.push_back({Kind::gauge, gauges[i].name, gauges[i].help, {}, host.gauge(i)});
   }

@@ -24,7 +24,7 @@ struct ReplicaSettings {
   /// cluster.
   std::vector<NodeId> nodes;
   std::uint64_t seed = 0;  // different for each start and node
-  Level note_level = Level::info;
+  Level log_level = Level::info;
   bool recorded = false;  // with --record or --replay: the same calls must give the same effects
   bool syncs = true;      // if false, a power loss can destroy records that were reported durable
   std::string address;    // the RPC address that peers dial; empty if not known

@@ -69,7 +69,7 @@ host::RecordingHead head_of(const std::string& program, const std::vector<std::s
           .self = settings.self,
           .nodes = settings.nodes,
           .seed = settings.seed,
-          .note_level = static_cast<std::uint32_t>(settings.note_level),
+          .log_level = static_cast<std::uint32_t>(settings.log_level),
           .address = settings.address,
           .feature_level_max = settings.feature_level_max};
 }
@@ -130,7 +130,7 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
   const auto replica = program.make({.self = head->self,
                                      .nodes = head->nodes,
                                      .seed = head->seed,
-                                     .note_level = static_cast<Level>(head->note_level),
+                                     .log_level = static_cast<Level>(head->log_level),
                                      .recorded = true,
                                      .syncs = flags.syncs,
                                      .address = head->address,

@@ -184,12 +184,12 @@ void ReplicaParts::begin_stop() {
   if (std::exchange(may_lead, false)) {
     const Result<> handed = hand_over(
         *replica, flags.server.node, [this](NodeId peer) { return transport->connected(peer); },
-        std::min(resign_timeout, flags.drain_patience));
+        std::min(resign_timeout, flags.drain_timeout));
     if (!handed) {
-      note(LogFields{}.add("event", "no_successor").add("why", handed.error().message));
+      log_event(LogFields{}.add("event", "no_successor").add("why", handed.error().message));
     }
   }
-  stop_deadline = host::run_now() + flags.drain_patience;
+  stop_deadline = host::run_now() + flags.drain_timeout;
   if (open_watches) {
     open_watches->stop();
   }
@@ -260,7 +260,7 @@ Result<Service*> ReplicaParts::open_service() {
       .lag_gauge = lag_gauge_among(program.gauges),
       .trouble = trouble,
       .notice = notice(),
-      .tell_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
+      .send_to_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
   disk_usage.start(flags.server.data, flags.disk_max.value);
   serve_methods();
   return replica.get();
@@ -291,7 +291,7 @@ Result<> ReplicaParts::start() {
 
 void ReplicaParts::on_started() {
   may_lead = program.members_change && program.quorum == Quorum::majority;
-  note(LogFields{}.add("event", "ready").add("at", shared.ready_line()));
+  log_event(LogFields{}.add("event", "ready").add("at", shared.ready_line()));
 }
 
 void ReplicaParts::on_start_failed(const Error& error) {
@@ -351,7 +351,7 @@ void ReplicaParts::on_members(const MemberList& members) {
       !default_limit_binds.exchange(true)) {
     clock.set_memory_max(flags.server.memory_max.value);
   }
-  if (members.introduction.list.members.size() > 1 && is_restored_alone.exchange(false)) {
+  if (members.handshake.list.members.size() > 1 && is_restored_alone.exchange(false)) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
     if (const std::error_code error = disk.remove(path)) {
       const std::string why = "cannot remove " + path + ": " + error.message();
@@ -423,7 +423,7 @@ RpcPeerTransport::Options ReplicaParts::transport_options(std::uint64_t seed) {
           .on_clock_answer = std::bind_front(&ClockWatch::hear_answer, &clock)};
 }
 
-void ReplicaParts::on_listed(const Introduction& own, const DisksOfCluster& list) {
+void ReplicaParts::on_listed(const Handshake& own, const DisksOfCluster& list) {
   if (founded_by_flags && guard.on_listed(own, list)) {
     access.write(Level::error,
                  LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
@@ -441,17 +441,17 @@ Result<> ReplicaParts::open_replica() {
   for (std::uint32_t i = 0; i < server.node.value; ++i) {
     chance = Random{chance.next()};  // nodes with the same --seed still get different numbers
   }
-  note(LogFields{}
-           .add("event", "started")
-           .add("version", host::version())
-           .add("nodes", founders.size())
-           .add("cluster", flags.cluster)
-           .add("secret", flags.secret_file.empty() ? "none" : "given")
-           .add("tls", server.security.tls.kind())
-           .add("sync", server.sync)
-           .add("data", server.data)
-           .add("seed", seed)
-           .add("choices", without_dashes(flags_that_must_match(program))));
+  log_event(LogFields{}
+                .add("event", "started")
+                .add("version", host::version())
+                .add("nodes", founders.size())
+                .add("cluster", flags.cluster)
+                .add("secret", flags.secret_file.empty() ? "none" : "given")
+                .add("tls", server.security.tls.kind())
+                .add("sync", server.sync)
+                .add("data", server.data)
+                .add("seed", seed)
+                .add("choices", without_dashes(flags_that_must_match(program))));
   transport =
       std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
   transport->know(server.peers);
@@ -471,7 +471,7 @@ Result<> ReplicaParts::open_replica() {
       program.make({.self = server.node,
                     .nodes = founders,
                     .seed = chance.next(),
-                    .note_level = server.log_level,
+                    .log_level = server.log_level,
                     .syncs = server.sync != "never",
                     .address = address_of(server, *rpc),
                     .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
@@ -529,8 +529,8 @@ host::ReplicaHost::Options ReplicaParts::host_options(Random& chance) {
       .journal_id = chance.next(),
       .sync = server.sync == "never" ? host::Journal::Sync::never : host::Journal::Sync::always,
       .segment_bytes = flags.segment_bytes,
-      .patience = flags.answer_patience,
-      .drain_patience = flags.drain_patience,
+      .request_timeout = flags.answer_timeout,
+      .drain_timeout = flags.drain_timeout,
       .snapshot_every_bytes = flags.snapshot_every.value,
       .gauges = guarded_gauges(),
       .serving =
@@ -577,7 +577,7 @@ std::vector<NodeId> ReplicaParts::peers_now() const {
 sockets::FrontDoorOptions ReplicaParts::door_options() {
   sockets::FrontDoorOptions options;
   options.connections_max = flags.connections_max;
-  options.drain_patience = flags.drain_patience;
+  options.drain_timeout = flags.drain_timeout;
   options.sweeps.overdue_now = [this] {
     return sockets::ExpirySweeper::overdue_at(flags.server.node, replica->members(),
                                               program.phase != host::Phase::two_phase);

@@ -62,7 +62,7 @@ struct ReplicaParts final : sockets::Server::Parts {
                              : flags.server.joins && !founded_by_step;
   }
   RpcPeerTransport::Options transport_options(std::uint64_t seed);
-  void on_listed(const Introduction& own, const DisksOfCluster& list);
+  void on_listed(const Handshake& own, const DisksOfCluster& list);
   Result<> open_replica();
   void serve_methods();
   void make_watch();
@@ -75,7 +75,7 @@ struct ReplicaParts final : sockets::Server::Parts {
   PeerNotice notice() {
     return [this](Level level, std::string_view fields) { access.write(level, fields); };
   }
-  void note(const wire::LogFields& fields) { access.write(Level::info, fields.text()); }
+  void log_event(const wire::LogFields& fields) { access.write(Level::info, fields.text()); }
 
   sockets::Server& shared;
   const ReplicaProgram program;

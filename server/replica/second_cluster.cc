@@ -38,7 +38,7 @@ SecondClusterGuard::SecondClusterGuard(NodeId self, host::Disk& disk, std::strin
   }
 }
 
-void SecondClusterGuard::on_welcome(const Introduction& own, NodeId node, std::uint64_t disk,
+void SecondClusterGuard::on_welcome(const Handshake& own, NodeId node, std::uint64_t disk,
                                     const std::string& address) {
   const std::uint64_t listed = listed_disk_of(node, own.list);
   if (disk == 0 || (listed != 0 && listed != disk)) {
@@ -53,10 +53,10 @@ void SecondClusterGuard::on_welcome(const Introduction& own, NodeId node, std::u
   changed_ = std::exchange(answered_[node], now) != now || changed_;
 }
 
-bool SecondClusterGuard::is_listed_at(const Introduction& own, NodeId node,
+bool SecondClusterGuard::is_listed_at(const Handshake& own, NodeId node,
                                       const std::string& address) const {
   const std::uint64_t listed = listed_disk_of(node, own.list);
-  if (listed == 0 || own.standing != DiskStanding::member || stopped_) {
+  if (listed == 0 || own.state != DiskMemberState::member || stopped_) {
     return false;
   }
   const MutexLock lock{mutex_};
@@ -87,9 +87,9 @@ void SecondClusterGuard::persist() {
 
 // A replica that is not a member yet has founded no cluster, so the guard ignores it. DiskIdentity
 // already keeps such a replica from voting.
-bool SecondClusterGuard::on_listed(const Introduction& own, const DisksOfCluster& list) {
+bool SecondClusterGuard::on_listed(const Handshake& own, const DisksOfCluster& list) {
   const std::uint64_t listed = listed_disk_of(self_, list);
-  if (own.standing != DiskStanding::member || list.cluster == own.list.cluster || listed == 0 ||
+  if (own.state != DiskMemberState::member || list.cluster == own.list.cluster || listed == 0 ||
       listed == own.disk || stopped_ || stopping_.exchange(true)) {
     return false;
   }

@@ -25,7 +25,7 @@ namespace kv::rpc {
 /// This file exists in the data directory of a replica that the guard has stopped.
 inline constexpr const char* second_cluster_file = "second_cluster";
 
-/// Any thread may call the guard. `own` is always this replica's introduction.
+/// Any thread may call the guard. `own` is always this replica's handshake.
 class SecondClusterGuard {
  public:
   /// When the guard holds this many addresses, it forgets those of nodes that are not members.
@@ -37,9 +37,9 @@ class SecondClusterGuard {
   // For the replica that dials a peer.
 
   /// Records that `node` has answered at `address`, with the disk ID `disk`.
-  void on_welcome(const Introduction& own, NodeId node, std::uint64_t disk,
+  void on_welcome(const Handshake& own, NodeId node, std::uint64_t disk,
                   const std::string& address);
-  bool is_listed_at(const Introduction& own, NodeId node, const std::string& address) const;
+  bool is_listed_at(const Handshake& own, NodeId node, const std::string& address) const;
   /// Writes the addresses to the disk if they have changed, and waits for the sync. The caller must
   /// hold the directory's lock. Call it from one thread only.
   void persist();
@@ -49,7 +49,7 @@ class SecondClusterGuard {
   /// Call it when a caller's member list, `list`, has this node at this replica's address. Returns
   /// true if the replica therefore stops serving, now and after any restart. The call waits for the
   /// disk.
-  bool on_listed(const Introduction& own, const DisksOfCluster& list);
+  bool on_listed(const Handshake& own, const DisksOfCluster& list);
   bool has_stopped() const { return stopped_; }
   /// Returns a message for clients and the operator: why the replica has stopped, and what to do.
   std::string why() const;

@@ -17,7 +17,7 @@ inline constexpr std::size_t private_methods_max = 45;
 inline constexpr std::size_t fields_max = 30;
 
 struct ClassSize {
-  std::string name;      // with the classes around it, without namespaces: "RaftNode::Waiting"
+  std::string name;      // with the classes around it, without namespaces: "RaftStore::Waiting"
   std::size_t line = 0;  // from 1
   std::size_t methods = 0;
   std::size_t private_methods = 0;

@@ -89,7 +89,7 @@ BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
       {"common/core/a.cc", "common/store/store.h"},
       {"common/kv/a.cc", "common/wire/text/line.h"},
       {"common/kv/a.cc", "common/store/store.h"},
-      {"phase5_raft/a.cc", "common/replica/loop/host_core.h"},
+      {"phase5_raft/a.cc", "common/replica/loop/main_loop.h"},
       {"common/wire/a.cc", "common/os/log.h"},
       {"common/os/a.cc", "common/sim/simulator.h"},
       {"common/sim/a.cc", "common/os/log.h"},

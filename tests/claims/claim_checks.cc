@@ -66,8 +66,8 @@ class SceneCheck {
  private:
   const Call* call() const;
   bool has_led(std::uint32_t node, const std::string& round, Micros by) const;
-  bool is_proposed(const Place& place) const;
-  bool is_kept(std::uint32_t node, const Place& place, Micros at) const;
+  bool is_proposed(const LogPosition& position) const;
+  bool is_kept(std::uint32_t node, const LogPosition& position, Micros at) const;
   const Item* item_of(const Claim& claim) const;
   template <typename Fits>
   bool has_sent(std::uint32_t from, Fits fits) const {
@@ -120,9 +120,9 @@ bool SceneCheck::has_led(std::uint32_t node, const std::string& round, Micros by
   return truth_.was(node, {0, by}, leads) || truth_.won_while_leaving(node, round, by);
 }
 
-/// Whether that place has the scene's operation, or one without an ID.
-bool SceneCheck::is_proposed(const Place& place) const {
-  const auto found = truth_.proposals.find(place);
+/// Whether that position has the scene's operation, or one without an ID.
+bool SceneCheck::is_proposed(const LogPosition& position) const {
+  const auto found = truth_.proposals.find(position);
   return scene_.op.empty() ||
          (found != truth_.proposals.end() &&
           std::ranges::any_of(found->second.operations, [this](const std::string& id) {
@@ -130,13 +130,14 @@ bool SceneCheck::is_proposed(const Place& place) const {
           }));
 }
 
-/// A replica that has applied the place may have it only in a snapshot.
-bool SceneCheck::is_kept(std::uint32_t node, const Place& place, Micros at) const {
-  if (truth_.has_written(node, Record::entry, place, at)) {
-    return truth_.is_diskless || truth_.has_on_disk(node, Record::entry, place, at);
+/// A replica that has applied the position may have it only in a snapshot.
+bool SceneCheck::is_kept(std::uint32_t node, const LogPosition& position, Micros at) const {
+  if (truth_.has_written(node, Record::entry, position, at)) {
+    return truth_.is_diskless || truth_.has_on_disk(node, Record::entry, position, at);
   }
-  return truth_.was(node, {0, at},
-                    [&place](const NodeState& state) { return state.applied >= place.first; });
+  return truth_.was(node, {0, at}, [&position](const NodeState& state) {
+    return state.applied >= position.first;
+  });
 }
 
 Broken SceneCheck::check_title() const {
@@ -287,10 +288,11 @@ Broken SceneCheck::check_disk(const Claim& claim) const {
     return unless(!claim.on_disk, "a_diskless_acceptor_has_nothing_on_disk");
   }
   const Record kind = claim.message == MessageKind::vote_yes ? Record::prepared : Record::committed;
-  return unless(truth_.phase == 3
-                    ? truth_.has_on_disk(claim.from, kind, {0, claim.round}, claim.at)
-                    : is_kept(claim.from, truth_.place_decided(claim.last, claim.round), claim.at),
-                "what_is_on_disk_was_synced");
+  return unless(
+      truth_.phase == 3
+          ? truth_.has_on_disk(claim.from, kind, {0, claim.round}, claim.at)
+          : is_kept(claim.from, truth_.position_decided(claim.last, claim.round), claim.at),
+      "what_is_on_disk_was_synced");
 }
 
 // --- operations ----------------------------------------------------------------------------------
@@ -317,16 +319,16 @@ Broken SceneCheck::check_answer(const Claim& claim) const {
 }
 
 Broken SceneCheck::check_decision(const Claim& claim) const {
-  const Place place = truth_.place_decided(claim.last, claim.round);
-  if (!is_proposed(place)) {
+  const LogPosition position = truth_.position_decided(claim.last, claim.round);
+  if (!is_proposed(position)) {
     return "what_is_decided_has_the_operation";
   }
   if (claim.fact == Fact::shares) {
-    return unless(truth_.proposals.at(place).operations.size() == claim.count,
+    return unless(truth_.proposals.at(position).operations.size() == claim.count,
                   "a_group_has_its_size");
   }
   const logs::NodeSet keepers =
-      truth_.nodes_that([&](std::uint32_t node) { return is_kept(node, place, claim.at); });
+      truth_.nodes_that([&](std::uint32_t node) { return is_kept(node, position, claim.at); });
   return unless(truth_.is_majority(keepers, claim) && std::ranges::includes(keepers, claim.nodes) &&
                     claim.count == claim.nodes.size(),
                 "a_majority_has_what_is_decided");
@@ -362,30 +364,30 @@ Broken SceneCheck::check_silence(const Claim& claim) const {
 Broken SceneCheck::check_execution(const Claim& claim) const {
   const std::string& id = claim.fact == Fact::takes_effect ? claim.name : scene_.op;
   std::map<std::pair<std::uint64_t, Micros>, std::ptrdiff_t> copies;  // in what is decided
-  for (const auto& [place, proposal] : truth_.proposals) {
-    if (truth_.is_decided(place, claim.at)) {
-      copies[{place.first, proposal.at}] += std::ranges::count(proposal.operations, id);
+  for (const auto& [position, proposal] : truth_.proposals) {
+    if (truth_.is_decided(position, claim.at)) {
+      copies[{position.first, proposal.at}] += std::ranges::count(proposal.operations, id);
     }
   }
-  std::set<std::uint64_t> places;
+  std::set<std::uint64_t> positions;
   bool is_twice_in_one = false;
   for (const auto& [proposed, count] : copies) {  // the last proposal of a slot or index counts
     if (count > 0) {
-      places.insert(proposed.first);
+      positions.insert(proposed.first);
     } else if (truth_.phase != 3) {
-      places.erase(proposed.first);
+      positions.erase(proposed.first);
     }
     is_twice_in_one = is_twice_in_one || count > 1;
   }
   if (claim.fact == Fact::repetition) {
-    return unless(
-        !places.empty() && (truth_.phase == 3 || is_twice_in_one || *places.begin() < claim.last),
-        "a_repetition_was_executed_earlier");
+    return unless(!positions.empty() &&
+                      (truth_.phase == 3 || is_twice_in_one || *positions.begin() < claim.last),
+                  "a_repetition_was_executed_earlier");
   }
   if (claim.fact == Fact::takes_effect) {
-    return unless(!places.empty(), "what_takes_effect_was_decided");
+    return unless(!positions.empty(), "what_takes_effect_was_decided");
   }
-  if (!places.empty() && *places.begin() < claim.last) {
+  if (!positions.empty() && *positions.begin() < claim.last) {
     return "a_write_is_applied_only_in_its_first_place";
   }
   return unless(
@@ -395,12 +397,12 @@ Broken SceneCheck::check_execution(const Claim& claim) const {
 }
 
 Broken SceneCheck::check_transaction(const Claim& claim) const {
-  const Place place{0, claim.round};
+  const LogPosition position{0, claim.round};
   const auto has = [&](Record kind) {
-    return truth_.has_written(claim.from, kind, place, claim.at);
+    return truth_.has_written(claim.from, kind, position, claim.at);
   };
   const auto coordinator = static_cast<std::uint32_t>(std::stoul(claim.round));
-  const bool commits = truth_.has_written(coordinator, Record::decided, place, INT64_MAX);
+  const bool commits = truth_.has_written(coordinator, Record::decided, position, INT64_MAX);
   const bool is_commit_sent = has_sent(coordinator, [&claim](const Sent&, const Item& item) {
     return item.kind == MessageKind::commit && item.round == claim.round;
   });
@@ -409,10 +411,10 @@ Broken SceneCheck::check_transaction(const Claim& claim) const {
       if (!truth_.has_all_votes(claim)) {
         return "a_commit_has_all_votes";
       }
-      return unless(
-          commits && is_proposed(place) &&
-              (!claim.on_disk || truth_.has_on_disk(claim.from, Record::decided, place, INT64_MAX)),
-          "a_commit_has_its_record");
+      return unless(commits && is_proposed(position) &&
+                        (!claim.on_disk ||
+                         truth_.has_on_disk(claim.from, Record::decided, position, INT64_MAX)),
+                    "a_commit_has_its_record");
     case Fact::abort:
       return unless(!commits, "what_is_aborted_never_commits");
     case Fact::blocked:

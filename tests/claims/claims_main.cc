@@ -55,11 +55,11 @@ Features features_of(const Options& options, std::uint64_t seed) {
 std::unique_ptr<sim::Protocol> make_protocol(const Options& options, const Features& features) {
   if (options.phase == 3) {
     two_phase::TwoPhaseOptions two_phase = options_of(options.two_phase);
-    two_phase.note_level = Level::debug;
+    two_phase.log_level = Level::debug;
     return make_simulated_two_phase(two_phase, features.is_operated);
   }
   paxos::PaxosOptions paxos = paxos::simulated_options();
-  paxos.note_level = Level::debug;
+  paxos.log_level = Level::debug;
   paxos.watch_durability = !features.is_diskless;
   paxos.acceptor = features.is_diskless ? paxos::AcceptorMemory::diskless : paxos.acceptor;
   paxos.reads = features.has_leases ? paxos::ReadsBy::lease : paxos.reads;

@@ -82,27 +82,27 @@ bool is_cause(const Claim& cause, const Claim& effect, const Truth& truth) {
   return is_turn(cause) && follows && cause.from == effect.from && cause.at < effect.at;
 }
 
-/// A row says "sent again" for a copy, so only the first one has a place.
-std::vector<std::pair<const SceneRow*, const Claim*>> placed_claims(
+/// A row says "sent again" for a copy, so only the first one has a position.
+std::vector<std::pair<const SceneRow*, const Claim*>> first_claims(
     const std::vector<SceneRow>& rows) {
-  std::vector<std::pair<const SceneRow*, const Claim*>> placed;
+  std::vector<std::pair<const SceneRow*, const Claim*>> firsts;
   for (const SceneRow& row : rows) {
     std::set<std::tuple<std::uint32_t, std::uint32_t, std::string, std::uint64_t, std::uint64_t>>
         seen;
     for (const Claim& each : row.claims) {
       if (seen.emplace(each.from, each.to.value_or(0), each.round, each.first, each.last).second) {
-        placed.emplace_back(&row, &each);
+        firsts.emplace_back(&row, &each);
       }
     }
   }
-  return placed;
+  return firsts;
 }
 
 std::optional<Untruth> find_early_row(const std::vector<SceneRow>& rows, const Truth& truth) {
-  const auto placed = placed_claims(rows);
-  for (std::size_t i = 0; i < placed.size(); ++i) {
-    const auto [row, claim] = placed[i];
-    for (const auto& [later_row, later] : std::span{placed}.subspan(i)) {
+  const auto firsts = first_claims(rows);
+  for (std::size_t i = 0; i < firsts.size(); ++i) {
+    const auto [row, claim] = firsts[i];
+    for (const auto& [later_row, later] : std::span{firsts}.subspan(i)) {
       if (later_row != row && is_cause(*later, *claim, truth)) {
         return Untruth{"no_row_stands_above_its_cause",
                        fmt::format("node {}: {} at {} us is above {} of node {}", claim->from,

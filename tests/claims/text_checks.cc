@@ -60,8 +60,10 @@ class TextCheck {
   const char* broken_by(const Line& line) const;
 
  private:
-  /// Whether a slot, entry or transaction fits that has the text's operation, at the text's place.
-  bool has_place(std::string_view text, const std::function<bool(const Place&)>& fits) const;
+  /// Whether a slot, entry or transaction fits that has the text's operation, at the text's
+  /// position.
+  bool has_position(std::string_view text,
+                    const std::function<bool(const LogPosition&)>& fits) const;
   bool is_on_disk(const Line& line) const;
   bool is_sent(const Line& line) const;
 
@@ -69,8 +71,8 @@ class TextCheck {
   std::set<std::tuple<std::uint32_t, std::uint32_t, Micros>> sent_;
 };
 
-bool TextCheck::has_place(std::string_view text,
-                          const std::function<bool(const Place&)>& fits) const {
+bool TextCheck::has_position(std::string_view text,
+                             const std::function<bool(const LogPosition&)>& fits) const {
   const bool is_of_clients =
       text.starts_with("PUT ") || text.starts_with("CAS ") || text.starts_with("DELETE ");
   const auto is_named = [&](const std::string& id) {
@@ -81,12 +83,12 @@ bool TextCheck::has_place(std::string_view text,
   };
   const std::string_view last_word = text.substr(text.rfind(' ') + 1);
   return std::ranges::any_of(truth_.proposals, [&](const auto& each) {
-    const auto& [place, proposal] = each;
-    const bool is_there = text.contains(", in transaction ") ? last_word == place.second
+    const auto& [position, proposal] = each;
+    const bool is_there = text.contains(", in transaction ") ? last_word == position.second
                           : text.contains(", in slot ") || text.contains(", at index ")
-                              ? number_at(last_word) == place.first
+                              ? number_at(last_word) == position.first
                               : true;
-    return is_there && std::ranges::any_of(proposal.operations, is_named) && fits(place);
+    return is_there && std::ranges::any_of(proposal.operations, is_named) && fits(position);
   });
 }
 
@@ -97,15 +99,17 @@ bool TextCheck::is_on_disk(const Line& line) const {
                       : decides         ? Record::decided
                                         : Record::prepared;
   return !truth_.is_diskless &&
-         has_place(line.text.substr(decides ? decision.size() : 0), [&](const Place& place) {
-           // A replica that has applied the place may have it only in a snapshot.
-           const auto has_applied = [&](const NodeState& state) {
-             return state.applied >= place.first;
-           };
-           return truth_.has_written(line.node, kind, place, line.when.end)
-                      ? truth_.has_on_disk(line.node, kind, place, line.when.end)
-                      : truth_.phase != 3 && truth_.was(line.node, {0, line.when.end}, has_applied);
-         });
+         has_position(line.text.substr(decides ? decision.size() : 0),
+                      [&](const LogPosition& position) {
+                        // A replica that has applied the position may have it only in a snapshot.
+                        const auto has_applied = [&](const NodeState& state) {
+                          return state.applied >= position.first;
+                        };
+                        return truth_.has_written(line.node, kind, position, line.when.end)
+                                   ? truth_.has_on_disk(line.node, kind, position, line.when.end)
+                                   : truth_.phase != 3 &&
+                                         truth_.was(line.node, {0, line.when.end}, has_applied);
+                      });
 }
 
 /// A forward or a read's query can wait for others, so it leaves later than its line says.
@@ -125,23 +129,24 @@ bool TextCheck::is_sent(const Line& line) const {
 const char* TextCheck::broken_by(const Line& line) const {
   const auto unless = [](bool holds, const char* rule) { return holds ? nullptr : rule; };
   const auto was = [&](auto fits) { return truth_.was(line.node, line.when, fits); };
-  const auto commits = [&](const Place& place) {  // 2PC writes its record after its decision
-    return truth_.is_decided(place, truth_.phase == 3 ? INT64_MAX : line.when.end);
-  };
+  const auto commits =
+      [&](const LogPosition& position) {  // 2PC writes its record after its decision
+        return truth_.is_decided(position, truth_.phase == 3 ? INT64_MAX : line.when.end);
+      };
   if (line.word == "propose") {
     // The simulator does not see a proposal that never leaves its node, as after a crash.
-    const auto is_now = [&](const Place& place) {
-      return line.when.has(truth_.proposals.at(place).at);
+    const auto is_now = [&](const LogPosition& position) {
+      return line.when.has(truth_.proposals.at(position).at);
     };
-    return unless(has_place(line.text, [](const Place&) { return true; }) ||
-                      !has_place(line.text.substr(line.text.rfind(',')), is_now),
+    return unless(has_position(line.text, [](const LogPosition&) { return true; }) ||
+                      !has_position(line.text.substr(line.text.rfind(',')), is_now),
                   "the_text_proposes_what_was_proposed");
   }
   if (line.word == "on disk") {
     return unless(is_on_disk(line), "what_the_text_has_on_disk_was_synced");
   }
   if (line.word == "apply" || (line.word == "decide" && !line.text.contains(": abort"))) {
-    return unless(has_place(line.text, commits), "what_the_text_applies_is_decided");
+    return unless(has_position(line.text, commits), "what_the_text_applies_is_decided");
   }
   if (line.word == "send") {
     return unless(is_sent(line), "what_the_text_sends_was_sent");

@@ -18,7 +18,7 @@ namespace kv::claims {
 namespace {
 
 using logs::MessageKind;
-using Facts = std::vector<std::pair<Record, Place>>;
+using Facts = std::vector<std::pair<Record, LogPosition>>;
 
 std::string id_of(const Origin& origin) {
   Bytes id;
@@ -48,10 +48,11 @@ std::vector<Each> list_of(ByteView message) {
   return list ? std::move(list->items) : std::vector<Each>{};
 }
 
-Place place_of(const two_phase::Transaction& transaction, Micros at, Truth& truth) {
-  const Place place{0, text_of(transaction.id)};
-  truth.proposals.try_emplace(place, Proposal{.operations = {id_of(transaction.origin)}, .at = at});
-  return place;
+LogPosition position_of(const two_phase::Transaction& transaction, Micros at, Truth& truth) {
+  const LogPosition position{0, text_of(transaction.id)};
+  truth.proposals.try_emplace(position,
+                              Proposal{.operations = {id_of(transaction.origin)}, .at = at});
+  return position;
 }
 
 std::vector<Item> items_of_two_phase(ByteView message, Micros at, Truth& truth) {
@@ -61,7 +62,7 @@ std::vector<Item> items_of_two_phase(ByteView message, Micros at, Truth& truth) 
   std::vector<Item> items;
   if (kind == Kind::prepare) {
     for (const auto& transaction : list_of<two_phase::Transaction>(message)) {
-      items.push_back({MessageKind::vote_request, place_of(transaction, at, truth).second});
+      items.push_back({MessageKind::vote_request, position_of(transaction, at, truth).second});
     }
   } else if (kind == Kind::vote) {
     constexpr logs::Reason reasons[] = {unknown, busy, refused, diverged, withdrawn, no_room};
@@ -98,12 +99,12 @@ Facts facts_of_two_phase(ByteView record, Micros at, Truth& truth) {
   if (kind == prepared || kind == decided) {
     for (const auto& each : two_phase::items_of<two_phase::Transaction>(record.substr(1))) {
       facts.emplace_back(kind == prepared ? Record::prepared : Record::decided,
-                         place_of(each, at, truth));
+                         position_of(each, at, truth));
     }
   } else if (kind == committed || kind == aborted) {
     for (const auto& txn : two_phase::items_of<two_phase::TxnId>(record.substr(1))) {
       facts.emplace_back(kind == committed ? Record::committed : Record::aborted,
-                         Place{0, text_of(txn)});
+                         LogPosition{0, text_of(txn)});
     }
   }
   return facts;
@@ -125,9 +126,10 @@ NodeState state_of_two_phase(const Replica& any, Micros /*at*/, Truth& /*truth*/
 
 // --- Paxos ---------------------------------------------------------------------------------------
 
-Place place_of(const paxos::Accept& accept, ByteView value, Micros at, Truth& truth) {
-  const Place place{accept.slot.value, to_text(accept.ballot)};
-  const auto [known, is_new] = truth.proposals.try_emplace(place, Proposal{{}, Bytes{value}, at});
+LogPosition position_of(const paxos::Accept& accept, ByteView value, Micros at, Truth& truth) {
+  const LogPosition position{accept.slot.value, to_text(accept.ballot)};
+  const auto [known, is_new] =
+      truth.proposals.try_emplace(position, Proposal{{}, Bytes{value}, at});
   if (is_new && !value.empty() && paxos::read_time(value)) {
     while (auto batch = read_string(value)) {
       const bool has_commands = !paxos::unpack_change(*batch) && paxos::read_batch_id(*batch);
@@ -136,19 +138,19 @@ Place place_of(const paxos::Accept& accept, ByteView value, Micros at, Truth& tr
       }
     }
   }
-  return place;
+  return position;
 }
 
 std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
   using namespace paxos;
   if (const auto accept = unpack_with_body<Accept>(message)) {
-    const auto [slot, ballot] = place_of(accept->first, accept->second, at, truth);
+    const auto [slot, ballot] = position_of(accept->first, accept->second, at, truth);
     return {{MessageKind::accept, ballot, {{slot, slot}}, accept->first.chosen.value}};
   }
   if (const auto accepted = unpack<Accepted>(message)) {
     Item item{MessageKind::accepted, to_text(accepted->ballot)};
     for (const auto& [first, last] : accepted->slots) {
-      item.places.emplace_back(first.value, last.value);
+      item.positions.emplace_back(first.value, last.value);
     }
     return {item};
   }
@@ -170,7 +172,7 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
   if (const auto promise = unpack<Promise>(message)) {
     Item item{MessageKind::promise, to_text(promise->ballot)};
     for (const paxos::Proposal& each : promise->accepted) {
-      item.places.emplace_back(each.slot.value, each.slot.value);
+      item.positions.emplace_back(each.slot.value, each.slot.value);
     }
     return {item};
   }
@@ -198,7 +200,7 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
 
 Facts facts_of_paxos(ByteView record, Micros at, Truth& truth) {
   const auto accept = paxos::unpack_with_body<paxos::Accept>(record);
-  return accept ? Facts{{Record::entry, place_of(accept->first, accept->second, at, truth)}}
+  return accept ? Facts{{Record::entry, position_of(accept->first, accept->second, at, truth)}}
                 : Facts{};
 }
 
@@ -209,7 +211,8 @@ void read_memory(const paxos::Acceptor& acceptor, std::uint32_t node, Micros at,
     paxos::Accept accept;
     accept.ballot = each.ballot;
     accept.slot = each.slot;
-    truth.written.try_emplace({node, Record::entry, place_of(accept, each.value, at, truth)}, at);
+    truth.written.try_emplace({node, Record::entry, position_of(accept, each.value, at, truth)},
+                              at);
   }
 }
 
@@ -263,14 +266,14 @@ Item item_of(const raft::AppendEntries& append) {
   }
   return {.kind = append.entries.empty() ? MessageKind::heartbeat : MessageKind::append_entries,
           .round = text_of_term(append.term),
-          .places = {{append.previous.value + 1, last}},
+          .positions = {{append.previous.value + 1, last}},
           .log_end = {append.previous_term.value, append.previous.value}};
 }
 
 Item item_of(const raft::Appended& reply) {
   return {.kind = reply.matched ? MessageKind::appended : MessageKind::append_refused,
           .round = text_of_term(reply.term),
-          .places = {{reply.matched ? 0 : reply.match.value, reply.match.value}},
+          .positions = {{reply.matched ? 0 : reply.match.value, reply.match.value}},
           .counts = !reply.silent};
 }
 
@@ -295,17 +298,18 @@ Item item_of(const Message& message) {
                                                            : other};
 }
 
-std::vector<Place> places_of(ByteView entries, std::uint64_t previous, Micros at, Truth& truth) {
-  std::vector<Place> places;
+std::vector<LogPosition> positions_of(ByteView entries, std::uint64_t previous, Micros at,
+                                      Truth& truth) {
+  std::vector<LogPosition> positions;
   while (const auto entry = raft::take_entry(entries)) {
-    places.emplace_back(++previous, text_of_term(entry->term));
-    const auto [known, is_new] = truth.proposals.try_emplace(places.back(), Proposal{.at = at});
+    positions.emplace_back(++previous, text_of_term(entry->term));
+    const auto [known, is_new] = truth.proposals.try_emplace(positions.back(), Proposal{.at = at});
     if (Entry command; is_new && entry->kind == raft::EntryKind::command &&
                        raft::read_log_command(entry->payload, command)) {
       add_operations(command.command, known->second);
     }
   }
-  return places;
+  return positions;
 }
 
 std::vector<Item> items_of_raft(ByteView bytes, Micros at, Truth& truth) {
@@ -314,7 +318,7 @@ std::vector<Item> items_of_raft(ByteView bytes, Micros at, Truth& truth) {
     return {};
   }
   if (const auto* const append = std::get_if<raft::AppendEntries>(&*message)) {
-    places_of(append->entries, append->previous.value, at, truth);
+    positions_of(append->entries, append->previous.value, at, truth);
   }
   return {std::visit([](const auto& each) { return item_of(each); }, *message)};
 }
@@ -323,32 +327,34 @@ Facts facts_of_raft(ByteView bytes, Micros at, Truth& truth) {
   const std::optional<raft::Record> record = raft::decode_record(bytes);
   Facts facts;
   if (const auto* const hard = record ? std::get_if<raft::HardState>(&*record) : nullptr) {
-    facts.emplace_back(Record::vote, Place{hard->voted_for.value, text_of_term(hard->term)});
+    facts.emplace_back(Record::vote, LogPosition{hard->voted_for.value, text_of_term(hard->term)});
   } else if (const auto* const log =
                  record ? std::get_if<raft::EntriesRecord>(&*record) : nullptr) {
-    for (Place& place : places_of(log->entries, log->previous.value, at, truth)) {
-      facts.emplace_back(Record::entry, std::move(place));
+    for (LogPosition& position : positions_of(log->entries, log->previous.value, at, truth)) {
+      facts.emplace_back(Record::entry, std::move(position));
     }
   }
   return facts;
 }
 
 NodeState state_of_raft(const Replica& any, Micros at, Truth& truth) {
-  const raft::RaftNode* const node = dynamic_cast<const raft::RaftReplica&>(any).raft_node();
+  const raft::RaftStore* const node = dynamic_cast<const raft::RaftReplica&>(any).raft_store();
   if (node == nullptr) {
     return {.is_up = true, .dead_roles = {logs::Role::raft}};
   }
   const raft::Raft& raft = node->raft();
   for (raft::Index index = raft.log().last(); raft.leads() && index > raft.log().base();
        --index.value) {
-    const Place place{index.value, text_of_term(raft.term())};
-    if (!truth.leaders_entries.try_emplace(place, text_of_term(raft.log().at(index).term)).second) {
+    const LogPosition position{index.value, text_of_term(raft.term())};
+    if (!truth.leaders_entries.try_emplace(position, text_of_term(raft.log().at(index).term))
+             .second) {
       break;
     }
   }
   while (truth.committed.size() < raft.commit().value) {
-    const Place place = truth.place_decided(truth.committed.size() + 1, text_of_term(raft.term()));
-    truth.committed.emplace(place, at);
+    const LogPosition position =
+        truth.position_decided(truth.committed.size() + 1, text_of_term(raft.term()));
+    truth.committed.emplace(position, at);
   }
   Voters voters{set_of(raft.membership().voters)};
   if (raft.membership().joint()) {
@@ -378,9 +384,10 @@ bool has_by(const std::map<RecordOfNode, Micros>& records, const RecordOfNode& r
 
 }  // namespace
 
-bool Item::has(std::uint64_t place) const {
-  return std::ranges::any_of(
-      places, [place](const auto& range) { return range.first <= place && place <= range.second; });
+bool Item::has(std::uint64_t position) const {
+  return std::ranges::any_of(positions, [position](const auto& range) {
+    return range.first <= position && position <= range.second;
+  });
 }
 
 std::vector<Voters> Truth::voters_for(const logs::Claim& claim) const {
@@ -447,30 +454,32 @@ bool Truth::changes_members(const logs::Claim& claim) const {
   });
 }
 
-bool Truth::is_decided(const Place& place, Micros by) const {
+bool Truth::is_decided(const LogPosition& position, Micros by) const {
   if (phase == 5) {
-    return committed.contains(place) && committed.at(place) <= by;
+    return committed.contains(position) && committed.at(position) <= by;
   }
   const logs::NodeSet keepers = nodes_that([&](std::uint32_t node) {
-    return has_written(node, Record::decided, place, by) ||
-           has_written(node, Record::committed, place, by) ||
-           has_written(node, Record::entry, place, by);
+    return has_written(node, Record::decided, position, by) ||
+           has_written(node, Record::committed, position, by) ||
+           has_written(node, Record::entry, position, by);
   });
-  return phase == 3 ? !keepers.empty() : is_majority(keepers, {.from = 1, .last = place.first});
+  return phase == 3 ? !keepers.empty() : is_majority(keepers, {.from = 1, .last = position.first});
 }
 
-bool Truth::has_written(std::uint32_t node, Record kind, const Place& place, Micros by) const {
-  return has_by(written, {node, kind, place}, by);
+bool Truth::has_written(std::uint32_t node, Record kind, const LogPosition& position,
+                        Micros by) const {
+  return has_by(written, {node, kind, position}, by);
 }
 
-bool Truth::has_on_disk(std::uint32_t node, Record kind, const Place& place, Micros by) const {
-  return has_by(durable, {node, kind, place}, by);
+bool Truth::has_on_disk(std::uint32_t node, Record kind, const LogPosition& position,
+                        Micros by) const {
+  return has_by(durable, {node, kind, position}, by);
 }
 
 /// A leader of Raft also commits entries of earlier terms.
-Place Truth::place_decided(std::uint64_t place, const std::string& round) const {
-  const auto term = leaders_entries.find({place, round});
-  return {place, term == leaders_entries.end() ? round : term->second};
+LogPosition Truth::position_decided(std::uint64_t position, const std::string& round) const {
+  const auto term = leaders_entries.find({position, round});
+  return {position, term == leaders_entries.end() ? round : term->second};
 }
 
 Decoder decoder_of(std::uint32_t phase) {

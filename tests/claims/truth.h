@@ -25,13 +25,13 @@ inline constexpr Micros run_start = 946'684'800'000'000;
 struct Item {
   logs::MessageKind kind = logs::MessageKind::other;
   std::string round{};
-  std::vector<std::pair<std::uint64_t, std::uint64_t>> places{};  // from first to last
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> positions{};  // from first to last
   std::uint64_t chosen = 0;
   logs::Reason reason = logs::Reason::unknown;
   std::pair<std::uint64_t, std::uint64_t> log_end{};  // term and index that a request of Raft names
   bool counts = true;                                 // false: its sender's disk may not vote
 
-  bool has(std::uint64_t place) const;
+  bool has(std::uint64_t position) const;
 };
 
 struct Sent {
@@ -63,7 +63,7 @@ struct NodeState {
 };
 
 /// A slot with its ballot, a log index with its term, or 0 with a transaction.
-using Place = std::pair<std::uint64_t, std::string>;
+using LogPosition = std::pair<std::uint64_t, std::string>;
 
 /// A slot's value, an entry, or a transaction.
 struct Proposal {
@@ -73,8 +73,8 @@ struct Proposal {
 };
 
 enum class Record : std::uint8_t { entry, vote, prepared, decided, committed, aborted };
-/// The place of a vote is its candidate and term.
-using RecordOfNode = std::tuple<std::uint32_t, Record, Place>;
+/// The position of a vote is its candidate and term.
+using RecordOfNode = std::tuple<std::uint32_t, Record, LogPosition>;
 
 /// An operation as its client has seen it.
 struct Call {
@@ -94,12 +94,13 @@ struct Truth {
   std::map<std::uint32_t, std::vector<std::pair<Micros, NodeState>>> states{};
   std::map<RecordOfNode, Micros> written{};
   std::map<RecordOfNode, Micros> durable{};
-  std::map<Place, Proposal> proposals{};
-  std::map<Place, std::string> leaders_entries{};  // Raft: the term of each entry of each leader
-  std::map<Place, Micros> committed{};             // Raft: each index, with its time
+  std::map<LogPosition, Proposal> proposals{};
+  std::map<LogPosition, std::string>
+      leaders_entries{};                      // Raft: the term of each entry of each leader
+  std::map<LogPosition, Micros> committed{};  // Raft: each index, with its time
   std::map<std::pair<Micros, logs::NodeLinks::value_type>, bool> cuts{};  // whether it begins
   std::vector<Call> history{};
-  std::multimap<std::string, std::size_t> calls{};  // by ID: places in the history
+  std::multimap<std::string, std::size_t> calls{};  // by ID: indexes in the history
   std::uint64_t damaged_frames = 0;
 
   /// The voters of the claim's slot, or else those that its node has in that microsecond.
@@ -136,18 +137,18 @@ struct Truth {
     }
     return false;
   }
-  bool has_written(std::uint32_t node, Record kind, const Place& place, Micros by) const;
-  bool has_on_disk(std::uint32_t node, Record kind, const Place& place, Micros by) const;
+  bool has_written(std::uint32_t node, Record kind, const LogPosition& position, Micros by) const;
+  bool has_on_disk(std::uint32_t node, Record kind, const LogPosition& position, Micros by) const;
   /// Whether that slot, entry or transaction is chosen or committed by then.
-  bool is_decided(const Place& place, Micros by) const;
+  bool is_decided(const LogPosition& position, Micros by) const;
   /// What counts for the slot or index that this leader decides on.
-  Place place_decided(std::uint64_t place, const std::string& round) const;
+  LogPosition position_decided(std::uint64_t position, const std::string& round) const;
 };
 
 /// Reads the bytes and replicas of one protocol.
 struct Decoder {
   std::vector<Item> (*items_in)(ByteView message, Micros at, Truth& truth);
-  std::vector<std::pair<Record, Place>> (*facts_in)(ByteView record, Micros at, Truth& truth);
+  std::vector<std::pair<Record, LogPosition>> (*facts_in)(ByteView record, Micros at, Truth& truth);
   NodeState (*state_of)(const Replica& replica, Micros at, Truth& truth);
 };
 Decoder decoder_of(std::uint32_t phase);

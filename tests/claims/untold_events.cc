@@ -99,12 +99,12 @@ void Demands::of_nodes() {
 /// A promise has reported the slot, and the proposer sends the same bytes as an earlier ballot.
 void Demands::of_adoptions() {
   std::map<std::pair<std::uint64_t, Bytes>, Micros> firsts;
-  for (const auto& [place, proposal] : truth_.proposals) {
-    Micros& at = firsts.try_emplace({place.first, proposal.bytes}, proposal.at).first->second;
+  for (const auto& [position, proposal] : truth_.proposals) {
+    Micros& at = firsts.try_emplace({position.first, proposal.bytes}, proposal.at).first->second;
     at = std::min(at, proposal.at);
   }
   for (const auto& each : truth_.proposals) {
-    const auto& [place, proposal] = each;
+    const auto& [position, proposal] = each;
     const auto reports = [&each](const auto& numbered) {
       const Sent& sent = numbered.second;
       return sent.arrived_at.value_or(INT64_MAX) < each.second.at && !sent.items.empty() &&
@@ -112,11 +112,11 @@ void Demands::of_adoptions() {
              sent.items.front().round == each.first.second &&
              sent.items.front().has(each.first.first);
     };
-    if (firsts.at({place.first, proposal.bytes}) < proposal.at && !proposal.bytes.empty() &&
+    if (firsts.at({position.first, proposal.bytes}) < proposal.at && !proposal.bytes.empty() &&
         std::ranges::any_of(truth_.sent, reports)) {
       demand(is_told(Fact::adopts,
                      [&each](const Claim& claim) {
-                       return Place{claim.last, claim.round} == each.first;
+                       return LogPosition{claim.last, claim.round} == each.first;
                      }),
              "an_adopted_value_is_told", 0, proposal.at);
     }
@@ -170,7 +170,8 @@ void Demands::of_write(const Scene& scene) {
   };
   for (const Claim& claim : scene.claims) {
     if (claim.fact == Fact::decision && truth_.phase != 3) {
-      const Proposal& proposal = truth_.proposals.at(truth_.place_decided(claim.last, claim.round));
+      const Proposal& proposal =
+          truth_.proposals.at(truth_.position_decided(claim.last, claim.round));
       demand(proposal.operations.size() == 1 || has({Fact::shares}, claim), "a_group_is_told",
              claim.from, claim.at, &scene);
     } else if (claim.fact == Fact::message && claim.message == MessageKind::accept) {
@@ -241,8 +242,7 @@ void Demands::of_election(const Scene& scene) {
     told.insert(claim.number);
   }
   std::set<std::tuple<std::uint32_t, std::uint32_t, MessageKind, std::string>> seen;
-  const Micros end =
-      std::min(scene.at + logs::SideScenes::silence_least, scene.claims.back().at + 1);
+  const Micros end = std::min(scene.at + logs::SideScenes::silence_min, scene.claims.back().at + 1);
   for (const auto& [number, sent] : truth_.sent) {
     for (const Item& item : sent.items) {
       const bool elects = item.kind == MessageKind::prepare || item.kind == MessageKind::promise ||
@@ -267,9 +267,9 @@ void Demands::of_text() {
                  line.starts_with("    "),
              "only_a_leader_sends_entries", 0, scene.at, &scene);
     }
-    const std::string shown = terminal_text(scene, logs::terminal_columns_least);
+    const std::string shown = terminal_text(scene, logs::terminal_columns_min);
     for (std::string_view rest = shown; !rest.empty();) {
-      demand(columns_of(logs::take_item(rest, '\n')) <= logs::terminal_columns_least,
+      demand(columns_of(logs::take_item(rest, '\n')) <= logs::terminal_columns_min,
              "each_line_fits_the_terminal", 0, scene.at, &scene);
     }
   }

@@ -97,8 +97,8 @@ class Watcher final : public sim::OperatedProtocol, public sim::NoteSink {
     }
   }
   void records(Instant at, NodeId node, std::uint64_t number, ByteView record) override {
-    for (auto& [kind, place] : decoder_.facts_in(record, logged_time(at), truth_)) {
-      const RecordOfNode fact{node.value, kind, std::move(place)};
+    for (auto& [kind, position] : decoder_.facts_in(record, logged_time(at), truth_)) {
+      const RecordOfNode fact{node.value, kind, std::move(position)};
       truth_.written.try_emplace(fact, logged_time(at));
       unsynced_[node].emplace(number, fact);
     }

@@ -1,7 +1,7 @@
 // A backup file. Random bytes are refused or read, within the limits. What a file with good
 // checksums passes on, a store restores.
 //
-// Input: a file, and also the body of a piece.
+// Input: a file, and also the body of a chunk.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -18,11 +18,11 @@ void restore_file(ByteView file) {
     check(count <= backup_body_bytes_max + sizeof(std::uint64_t));
     return Bytes{file.substr(std::min<std::size_t>(offset, file.size()), count)};
   };
-  const RestoredState state{.read_backup = [&read](const OnPiece& on_piece) {
-    static_cast<void>(read_backup(read, on_piece));
+  const RestoredState state{.read_backup = [&read](const OnChunk& on_chunk) {
+    static_cast<void>(read_backup(read, on_chunk));
   }};
   Store store;
-  state.write_store([&store](ByteView piece) { check(store.restore_piece(piece)); });
+  state.write_store([&store](ByteView chunk) { check(store.restore_chunk(chunk)); });
 }
 
 }  // namespace
@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   kv::wire::restore_file(view);
   kv::wire::BackupWriter writer;
   kv::Bytes file = writer.head({});
-  file += writer.piece(view);
+  file += writer.chunk(view);
   kv::wire::restore_file(file + writer.end());
   return 0;
 }

@@ -59,11 +59,11 @@ void converse(ByteView input) {
   Fuzzed viewed{redis, Way::viewed};
   Fuzzed near{redis, Way::near};
   while (!input.empty()) {
-    const ByteView piece = input.substr(0, 1 + random.below(40));
-    late.feed(piece);
-    viewed.feed(piece);
-    near.feed(piece);
-    input.remove_prefix(piece.size());
+    const ByteView chunk = input.substr(0, 1 + random.below(40));
+    late.feed(chunk);
+    viewed.feed(chunk);
+    near.feed(chunk);
+    input.remove_prefix(chunk.size());
   }
   for (const Bytes* const other : {&late.out, &viewed.out, &near.out}) {
     check(lists ? lines_of(whole.out) == lines_of(*other) : whole.out == *other);

@@ -57,8 +57,8 @@ void run(ByteView bytes) {
     change.at = (high * 256 + input.number()) % segment_bytes;
     change.to = static_cast<char>(input.number());
   }
-  JournalPlace place;
-  Bytes segment = encode_segment_header({.journal = 7, .bytes = segment_bytes, .start = place});
+  JournalPosition position;
+  Bytes segment = encode_segment_header({.journal = 7, .bytes = segment_bytes, .start = position});
   std::vector<Bytes> records;
   while (!input.empty()) {
     std::vector<Bytes> batch;
@@ -68,7 +68,7 @@ void run(ByteView bytes) {
     if (segment.size() + journal_batch_bytes(batch) > segment_bytes) {
       break;
     }
-    append_journal_batch(segment, place, batch);
+    append_journal_batch(segment, position, batch);
     records.insert(records.end(), batch.begin(), batch.end());
   }
   segment.resize(segment_bytes);

@@ -26,7 +26,7 @@ void check_request(ByteView text) {
   for (int status = 0; status <= static_cast<int>(last_of(Status{})); ++status) {
     const Reply reply{
         .status = static_cast<Status>(status), .value = Bytes{text}, .why = Bytes{text}};
-    for (const std::size_t most : {legacy_text_bytes_least, legacy_text_bytes_max}) {
+    for (const std::size_t most : {legacy_text_bytes_min, legacy_text_bytes_max}) {
       Bytes answer;
       append_legacy_answer(answer, request.command, reply, most);
       check(!answer.empty() && answer.size() <= most);

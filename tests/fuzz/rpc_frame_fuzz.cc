@@ -1,7 +1,7 @@
 // RPC frames. Random bytes that are cut anywhere give the same frames, or the same refusal, as the
 // bytes in one piece. Buffers never have more than the bytes.
 //
-// Input: how long the pieces are (1 byte), the stream.
+// Input: how long the chunks are (1 byte), the stream.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -21,11 +21,11 @@ struct Read {
   bool operator==(const Read&) const = default;
 };
 
-Read read(ByteView bytes, std::size_t piece) {
+Read read(ByteView bytes, std::size_t chunk) {
   Read read;
   FrameStream stream;
   while (!bytes.empty()) {
-    const ByteView next = bytes.substr(0, piece);
+    const ByteView next = bytes.substr(0, chunk);
     bytes.remove_prefix(next.size());
     const bool good = stream.feed(next, [&](const Frame& frame) {
       Bytes written;

@@ -24,7 +24,7 @@ struct Prompt final : LineOwner {
   LineConversation::Scratch scratch;
   Bytes out;
 
-  bool may_go_on() override { return true; }
+  bool may_continue() override { return true; }
   void submit(std::uint64_t number, Command& command) override {
     session.answer(number, reply_to(command), out);
   }
@@ -44,7 +44,7 @@ struct Late final : LineOwner {
   };
   std::map<std::uint64_t, Owed> owed;
 
-  bool may_go_on() override { return !random.chance(0.1); }
+  bool may_continue() override { return !random.chance(0.1); }
   void submit(std::uint64_t number, Command& command) override {
     if (random.chance(0.3)) {
       session.answer(number, reply_to(command), out);
@@ -52,8 +52,8 @@ struct Late final : LineOwner {
       owed.emplace(number, Owed{reply_to(command), command.verb == Verb::get});
     }
   }
-  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Place place) {
-    owed.emplace(number, Owed{reply_to(command), place != AnswerQueue::Place::front});
+  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Position position) {
+    owed.emplace(number, Owed{reply_to(command), position != AnswerQueue::Position::front});
   }
   void malformed(std::size_t) override {}
 
@@ -107,17 +107,17 @@ struct Shop final : LineOwner {
   void served(const LookAhead::Served& served) override {
     check(served.gets + served.puts <= let_through);
   }
-  bool may_go_on() override { return true; }
+  bool may_continue() override { return true; }
   void submit(std::uint64_t number, Command& command) override {
     session.answer(number, store.apply(command), out);
   }
   void malformed(std::size_t) override {}
 
-  void feed_in_pieces(ByteView stream) {
+  void feed_in_chunks(ByteView stream) {
     while (!stream.empty()) {
-      const ByteView piece = stream.substr(0, 1 + random.below(200));
-      stream.remove_prefix(piece.size());
-      session.feed(piece, Instant{}, scratch, out, *this);
+      const ByteView chunk = stream.substr(0, 1 + random.below(200));
+      stream.remove_prefix(chunk.size());
+      session.feed(chunk, Instant{}, scratch, out, *this);
     }
     session.end_input();
     check(session.feed({}, Instant{}, scratch, out, *this) == LineConversation::State::finished);
@@ -127,10 +127,10 @@ struct Shop final : LineOwner {
 /// The shortcut changes nothing that clients see.
 void run_near(ByteView stream, std::uint64_t seed) {
   Shop far{seed};
-  far.feed_in_pieces(stream);
+  far.feed_in_chunks(stream);
   Shop near{seed};
   near.near = true;
-  near.feed_in_pieces(stream);
+  near.feed_in_chunks(stream);
   check(near.out == far.out && near.store.size() == far.store.size());
 }
 
@@ -144,9 +144,9 @@ void run(ByteView stream, std::uint64_t seed) {
 
   Late late{seed};
   while (!stream.empty()) {
-    const ByteView piece = stream.substr(0, 1 + late.random.below(40));
-    stream.remove_prefix(piece.size());
-    late.feed(piece);
+    const ByteView chunk = stream.substr(0, 1 + late.random.below(40));
+    stream.remove_prefix(chunk.size());
+    late.feed(chunk);
   }
   late.session.end_input();
   late.feed({});

@@ -39,14 +39,14 @@ class BlockingService final : public Service {
   void submit(const Command& command, Done done) override {
     if (command.verb == Verb::ping) {
       began.release();
-      go_on.acquire();
+      resume.acquire();
     }
     done({});
   }
   bool healthy() const override { return true; }
 
   std::binary_semaphore began{0};
-  std::binary_semaphore go_on{0};
+  std::binary_semaphore resume{0};
 };
 
 /// Answers reads at once with a long value. Writes wait for the test.
@@ -87,9 +87,9 @@ std::string ask_for_much(const DoorWorld& world, TcpTalk& client) {
 /// Sends `more` before each read, until the server closes.
 std::string receive_while_sending(TcpTalk& client, std::string_view more) {
   std::string received;
-  for (std::string piece = "."; !piece.empty(); received += piece) {
+  for (std::string chunk = "."; !chunk.empty(); received += chunk) {
     client.send_some(more);
-    piece = client.receive(small_buffer_bytes);
+    chunk = client.receive(small_buffer_bytes);
   }
   return received;
 }
@@ -109,12 +109,12 @@ BOOST_AUTO_TEST_CASE(a_reset_behind_a_request_without_an_answer_frees_the_place)
   memcache.reset();
   redis.send("\r\n");
   redis.reset();
-  service.go_on.release();
+  service.resume.release();
   BOOST_TEST(eventually([&] { return world.metric("connections") == 1; }));
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_sends_on_during_a_stop_gets_every_answer) {
-  DoorWorld world{FrontDoorOptions{.drain_patience = 1h}};
+  DoorWorld world{FrontDoorOptions{.drain_timeout = 1h}};
   TcpTalk client{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, client);
   const Stopping stopping{world};
@@ -122,7 +122,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_sends_on_during_a_stop_gets_every_answer) {
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_sends_on_after_exit_has_the_time_of_a_slow_reader) {
-  DoorWorld world{FrontDoorOptions{.farewell_patience = 5ms}};
+  DoorWorld world{FrontDoorOptions{.farewell_timeout = 5ms}};
   TcpTalk client{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, client);
   client.send("EXIT\n");
@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_sends_on_after_exit_has_the_time_of_a_slow_re
 
 BOOST_AUTO_TEST_CASE(a_timeout_keeps_the_answers_that_are_on_their_way) {
   PatientService service;
-  DoorWorld world{&service, FrontDoorOptions{.request_patience = 20ms}};
+  DoorWorld world{&service, FrontDoorOptions{.request_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\nGET hal");
   BOOST_REQUIRE(eventually([&] { return world.metric("timeouts_total") == 1; }));
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(a_timeout_keeps_the_answers_that_are_on_their_way) {
 
 BOOST_AUTO_TEST_CASE(a_stop_executes_no_datagram_that_comes_later) {
   PatientService service;
-  DoorWorld world{&service, on_all_ports({.drain_patience = 1h})};
+  DoorWorld world{&service, on_all_ports({.drain_timeout = 1h})};
   TcpTalk client{world.door->tcp()};
   UdpTalk line{world.door->udp()};
   UdpTalk memcache{world.door->memcache()};
@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(a_stop_stays_only_a_little_ahead_of_a_slow_reader) {
   constexpr std::size_t answer_bytes = LongValueService::value_bytes + 7;
   LongValueService service;
   DoorWorld world{&service, FrontDoorOptions{.tcp_limits = {.output_bytes_max = answer_bytes},
-                                             .drain_patience = 1h}};
+                                             .drain_timeout = 1h}};
   TcpTalk client{world.door->tcp(), small_buffer_bytes};
   std::string requests = "PUT a 1\n";
   for (int i = 0; i < 30; ++i) {
@@ -204,7 +204,7 @@ BOOST_AUTO_TEST_CASE(a_stop_stays_only_a_little_ahead_of_a_slow_reader) {
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_waits_until_a_page_has_arrived) {
-  FrontDoorOptions options = on_all_ports({.drain_patience = 1h});
+  FrontDoorOptions options = on_all_ports({.drain_timeout = 1h});
   options.more_figures = [](std::vector<Metric>& metrics) {
     metrics.resize(2000, {Metric::Kind::gauge, "items", "Keys in the store", {}, 7});
   };
@@ -219,7 +219,7 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_until_a_page_has_arrived) {
 
 BOOST_AUTO_TEST_CASE(a_vanished_client_with_answers_owed_loses_its_place_and_a_paused_one_stays) {
   DoorWorld world{FrontDoorOptions{.tcp_limits = {.silence_max = 600ms, .check_interval = 5ms},
-                                   .progress_patience = 0ms}};
+                                   .progress_timeout = 0ms}};
   TcpTalk paused{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, paused);
   TcpTalk gone{world.door->tcp()};

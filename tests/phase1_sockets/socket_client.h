@@ -110,12 +110,12 @@ class TcpTalk {
       const int wanted = POLLIN | (bytes.empty() ? 0 : POLLOUT);
       need(wait_until(socket_.number(), static_cast<short>(wanted)));
       bytes.remove_prefix(bytes.empty() ? 0 : send_some(bytes));
-      char piece[16 * 1024];
-      const ssize_t got = ::recv(socket_.number(), piece, sizeof piece, 0);
+      char chunk[16 * 1024];
+      const ssize_t got = ::recv(socket_.number(), chunk, sizeof chunk, 0);
       if (got == 0 || (got < 0 && errno != EAGAIN)) {
         break;
       }
-      received.append(piece, got > 0 ? static_cast<std::size_t>(got) : 0);
+      received.append(chunk, got > 0 ? static_cast<std::size_t>(got) : 0);
     }
     return received;
   }
@@ -123,13 +123,13 @@ class TcpTalk {
  private:
   /// False when the server has closed.
   bool receive_some(std::string& bytes, std::size_t most) {
-    char piece[16 * 1024];
+    char chunk[16 * 1024];
     need(wait_until(socket_.number(), POLLIN));
-    const ssize_t got = ::recv(socket_.number(), piece, std::min(most, sizeof piece), 0);
+    const ssize_t got = ::recv(socket_.number(), chunk, std::min(most, sizeof chunk), 0);
     if (got <= 0) {
       return got < 0 && errno == EAGAIN;
     }
-    bytes.append(piece, static_cast<std::size_t>(got));
+    bytes.append(chunk, static_cast<std::size_t>(got));
     return true;
   }
 

@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(operations_share_one_connection) {
   BOOST_TEST(client.events.count("event=connected to=") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(an_answer_may_come_in_pieces_and_with_crlf) {
+BOOST_AUTO_TEST_CASE(an_answer_may_come_in_chunks_and_with_crlf) {
   FakeTcpServer server{{[](FakeConnection& connection) {
     connection.read_line();
     for (const char byte : std::string_view{"@me.1 VALUE in pieces\r\n"}) {

@@ -42,7 +42,7 @@ bool is_served(const DoorWorld& world) {
 /// Lets time pass, measured by a door of its own: the tested one must not end idle clients.
 struct Pause {
   void take() const { TcpTalk{world.door->tcp()}.receive_until_closed(); }
-  DoorWorld world{FrontDoorOptions{.idle_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.idle_timeout = 20ms}};
 };
 
 /// Sets the soft limit of descriptors, and restores it at the end.
@@ -55,7 +55,7 @@ class DescriptorLimit {
     const rlimit limit{.rlim_cur = most, .rlim_max = before_.rlim_max};
     BOOST_REQUIRE(::setrlimit(RLIMIT_NOFILE, &limit) == 0);
   }
-  void set_to_most() { set(before_.rlim_max); }
+  void set_to_max() { set(before_.rlim_max); }
   /// No more descriptors than are open now.
   void set_to_what_is_open() {
     const Descriptor next{::dup(STDERR_FILENO)};  // the lowest free one
@@ -213,8 +213,8 @@ BOOST_AUTO_TEST_CASE(no_more_than_the_limit_of_one_connections_requests_wait_at_
   BOOST_TEST(service.count() == AnswerQueue::in_flight_max);
   service.answer(0);
   service.wait_for(AnswerQueue::in_flight_max + 1);
-  for (std::size_t place = 1; place <= AnswerQueue::in_flight_max; ++place) {
-    service.answer(place);
+  for (std::size_t index = 1; index <= AnswerQueue::in_flight_max; ++index) {
+    service.answer(index);
   }
   client.half_close();
   BOOST_TEST(client.receive_until_closed().size() == 3 * (AnswerQueue::in_flight_max + 1));
@@ -240,7 +240,7 @@ BOOST_AUTO_TEST_CASE(an_answer_for_a_client_that_has_gone_is_dropped) {
 // --- deadlines and limits ------------------------------------------------------------------------
 
 BOOST_AUTO_TEST_CASE(a_half_sent_request_is_ended_by_its_deadline) {
-  DoorWorld world{FrontDoorOptions{.request_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.request_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\nPUT b 1");
   BOOST_TEST(client.receive_until_closed() == "NOT_FOUND\n");
@@ -248,7 +248,7 @@ BOOST_AUTO_TEST_CASE(a_half_sent_request_is_ended_by_its_deadline) {
 }
 
 BOOST_AUTO_TEST_CASE(a_request_that_keeps_coming_slowly_is_served) {
-  DoorWorld world{FrontDoorOptions{.request_patience = 500ms}};
+  DoorWorld world{FrontDoorOptions{.request_timeout = 500ms}};
   const Pause pause;
   TcpTalk client{world.door->tcp()};
   client.send("PUT a ");
@@ -261,7 +261,7 @@ BOOST_AUTO_TEST_CASE(a_request_that_keeps_coming_slowly_is_served) {
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_reads_slowly_but_steadily_is_not_ended) {
-  DoorWorld world{FrontDoorOptions{.progress_patience = 500ms}};
+  DoorWorld world{FrontDoorOptions{.progress_timeout = 500ms}};
   const Pause pause;
   TcpTalk client{world.door->tcp(), 4096};
   client.send("PUT k " + std::string(1'000'000, 'v') +
@@ -278,18 +278,18 @@ class HeldUpService final : public Service {
  public:
   void submit(const Command&, Done done) override {
     began.release();
-    go_on.acquire();
+    resume.acquire();
     done({});
   }
   bool healthy() const override { return true; }
 
   std::binary_semaphore began{0};
-  std::binary_semaphore go_on{0};
+  std::binary_semaphore resume{0};
 };
 
 BOOST_AUTO_TEST_CASE(a_connection_that_is_reset_behind_half_a_request_gives_up_its_place) {
   HeldUpService service;
-  DoorWorld world{&service, FrontDoorOptions{.request_patience = 0ms}};
+  DoorWorld world{&service, FrontDoorOptions{.request_timeout = 0ms}};
   TcpTalk other{world.door->tcp()};
   {
     TcpTalk client{world.door->tcp()};
@@ -299,13 +299,13 @@ BOOST_AUTO_TEST_CASE(a_connection_that_is_reset_behind_half_a_request_gives_up_i
     client.send("PUT a");
     client.reset();
   }
-  service.go_on.release();
+  service.resume.release();
   BOOST_REQUIRE(eventually([&] { return world.metric("connections") <= 1; }));
   BOOST_TEST(other.receive_line() == "OK\n");
 }
 
 BOOST_AUTO_TEST_CASE(a_client_between_requests_is_not_ended_by_the_deadline_of_requests) {
-  DoorWorld world{FrontDoorOptions{.request_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.request_timeout = 20ms}};
   TcpTalk quiet{world.door->tcp()};
   BOOST_TEST(quiet.ask("PING\n") == "OK\n");
   TcpTalk other{world.door->tcp()};
@@ -315,7 +315,7 @@ BOOST_AUTO_TEST_CASE(a_client_between_requests_is_not_ended_by_the_deadline_of_r
 }
 
 BOOST_AUTO_TEST_CASE(an_idle_client_is_ended_if_that_is_wanted) {
-  DoorWorld world{FrontDoorOptions{.idle_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.idle_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   BOOST_TEST(client.receive_until_closed().empty());
   BOOST_TEST(world.metric("timeouts_total", "wait=\"idle\"") == 1);
@@ -325,7 +325,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_waits_for_us_is_not_idle) {
   PatientService service;
   LogFile file{Level::info};
   const std::unique_ptr<FrontDoor> door =
-      must(FrontDoor::open(service, file.log(), on_free_ports({.idle_patience = 20ms})));
+      must(FrontDoor::open(service, file.log(), on_free_ports({.idle_timeout = 20ms})));
   TcpTalk client{door->tcp()};
   client.send("GET a\n");
   door->start();  // only now, or the client could be idle before its request
@@ -340,7 +340,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_never_reads_stays_within_the_limit_and_is_end
   constexpr std::size_t value_bytes = 100'000;
   constexpr std::size_t output_bytes_max = 200'000;
   DoorWorld world{FrontDoorOptions{.tcp_limits = {.output_bytes_max = output_bytes_max},
-                                   .progress_patience = 200ms}};
+                                   .progress_timeout = 200ms}};
   const std::string put = "PUT k " + std::string(value_bytes, 'v') + "\n";
   BOOST_TEST(TcpTalk{world.door->tcp()}.ask(put) == "OK\n");
 
@@ -416,20 +416,20 @@ BOOST_AUTO_TEST_CASE(late_answers_for_a_client_that_never_reads_stay_within_the_
   constexpr std::size_t output_bytes_max = 200'000;
   LateService service{value_bytes};
   DoorWorld world{&service, FrontDoorOptions{.tcp_limits = {.output_bytes_max = output_bytes_max},
-                                             .progress_patience = 200ms}};
+                                             .progress_timeout = 200ms}};
   TcpTalk client{world.door->tcp(), 4096};
   std::string requests;
   for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {  // answers of 26 MB
     requests += "GET k\n";
   }
   client.send(requests);
-  double held_most = 0;
+  double held_max = 0;
   BOOST_REQUIRE(eventually([&] {
-    held_most = std::max(held_most, world.metric("answer_bytes_held"));
+    held_max = std::max(held_max, world.metric("answer_bytes_held"));
     return world.metric("timeouts_total", "wait=\"progress\"") >= 1;
   }));
-  BOOST_TEST(held_most > 0);
-  BOOST_TEST(held_most <= output_bytes_max + 2 * value_bytes + 100);
+  BOOST_TEST(held_max > 0);
+  BOOST_TEST(held_max <= output_bytes_max + 2 * value_bytes + 100);
   BOOST_TEST(world.metric("reads_put_off_total") > 0);
 }
 
@@ -485,7 +485,7 @@ BOOST_AUTO_TEST_CASE(one_busy_connection_does_not_keep_the_others_waiting) {
 
 BOOST_AUTO_TEST_CASE(of_1001_connections_at_a_limit_of_1000_one_is_told_so) {
   DescriptorLimit limit;
-  limit.set_to_most();
+  limit.set_to_max();
   DoorWorld world{nullptr, FrontDoorOptions{.connections_max = 1000}, Level::warn};
   std::vector<TcpTalk> clients;
   clients.reserve(1000);
@@ -519,7 +519,7 @@ BOOST_AUTO_TEST_CASE(without_descriptors_a_client_is_told_so_and_later_ones_are_
   BOOST_TEST(refused.receive_until_closed() == too_many_connections);
   BOOST_TEST(served.ask("PING\n") == "OK\n");
   waiting.connect(world.door->tcp());
-  limit.set_to_most();
+  limit.set_to_max();
   const std::string answer = waiting.ask("PING\n");
   BOOST_TEST((answer == "OK\n" || answer == too_many_connections));
   BOOST_TEST(is_served(world));

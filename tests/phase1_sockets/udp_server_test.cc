@@ -20,8 +20,8 @@ FrontDoorOptions everywhere(const std::string& host) {
 
 /// The server's port at one of its addresses.
 host::SocketAddress at(const std::string& host, const DoorWorld& world) {
-  const host::Endpoint place{.host = host, .port = world.door->udp().port(), .off = false};
-  return must(host::resolve(place, SOCK_DGRAM, host::Purpose::connect)).front();
+  const host::Endpoint endpoint{.host = host, .port = world.door->udp().port(), .off = false};
+  return must(host::resolve(endpoint, SOCK_DGRAM, host::Purpose::connect)).front();
 }
 
 }  // namespace
@@ -155,8 +155,8 @@ BOOST_AUTO_TEST_CASE(beyond_the_limit_of_waiting_requests_the_answer_is_unavaila
     service.wait_for(sent + 1);  // so the kernel drops none
   }
   BOOST_TEST(client.ask("@c.1 GET a") == "@c.1 UNAVAILABLE too many requests are waiting\n");
-  for (std::size_t place = 0; place < UdpServer::in_flight_max; ++place) {
-    service.answer(place);
+  for (std::size_t index = 0; index < UdpServer::in_flight_max; ++index) {
+    service.answer(index);
     BOOST_REQUIRE_EQUAL(client.receive(), "VALUE a\n");
   }
   client.send("GET b");

@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(another_address_of_a_name_is_tried_if_nobody_speaks_at_the_
   World world{options};
   const host::Endpoint name = port.endpoint(name_of_two_addresses);
   for (const auto& servers : {std::vector{name}, std::vector{name, nobody}}) {
-    RpcClient client{{.servers = servers, .connect_patience = 50ms}, ignore};
+    RpcClient client{{.servers = servers, .connect_timeout = 50ms}, ignore};
     const auto answered = client.call_and_wait(echo, Text{"x"}, {}, 30s);
     BOOST_TEST(answered.answer.has_value(), answered.result.why);
   }
@@ -72,7 +72,7 @@ BOOST_AUTO_TEST_CASE(a_connection_begins_with_a_hello_whatever_the_one_before_ha
   tcp::acceptor acceptor{loop, {boost::asio::ip::make_address("127.0.0.1"), 0}};
   RpcClient::Options options{
       .servers = {{.host = "127.0.0.1", .port = acceptor.local_endpoint().port()}}};
-  options.core.keep_alive = {.silence_max = 3ms, .ping_patience = 2ms};
+  options.core.keep_alive = {.silence_max = 3ms, .ping_timeout = 2ms};
   std::atomic<bool> done{false};
   int strange = 0;
   std::thread server{[&] {

@@ -209,14 +209,14 @@ BOOST_AUTO_TEST_CASE(a_call_may_be_started_from_a_done) {
   CorePair pair;
   const OutgoingCall call{.method = 20, .metadata = {}, .body = "x", .deadline = never};
   int ended = 0;
-  const auto count_and_go_on = [&](CallResult&&) {
+  const auto count_and_continue = [&](CallResult&&) {
     ++ended;
     for (int i = 0; i < 50; ++i) {
       pair.client.start(
           pair.now, call, [&](CallResult&&) { ++ended; }, pair.refusal);
     }
   };
-  pair.client.start(pair.now, call, count_and_go_on, pair.refusal);
+  pair.client.start(pair.now, call, count_and_continue, pair.refusal);
   BOOST_REQUIRE(pair.exchange());
   pair.server.answer(pair.calls.calls[0].id, Code::ok, Executed::maybe, {});
   BOOST_REQUIRE(pair.exchange());

@@ -28,7 +28,7 @@ using texts::echo, texts::hold, texts::on_free_port, texts::pooled, texts::Text,
 constexpr std::size_t large_bytes = 4'000;
 constexpr std::size_t large_calls = 10;  // their answers fit into the server's kernel
 
-/// A client of frames that reads only when it is told to. It has little room for answers.
+/// A client of frames that reads only when it is told to. It has little buffer space for answers.
 class Visitor {
  public:
   Visitor(const RpcServer& server, const host::TlsFiles& files) {
@@ -187,7 +187,7 @@ BOOST_AUTO_TEST_CASE(calls_that_are_held_back_at_a_half_close_are_answered) {
 
 BOOST_AUTO_TEST_CASE(a_client_that_vanishes_after_a_half_close_loses_its_place) {
   auto options = on_free_port();
-  options.write_patience = 1ms;
+  options.write_timeout = 1ms;
   World world{options};
   Visitor visitor{*world.server, {}};
   visitor.ask(hold);

@@ -29,33 +29,33 @@ constexpr Method<Ask, Told> peers{.id = 24, .name = "test.peers", .safety = Safe
 constexpr Method<Ask, Told> pooled_count{
     .id = 25, .name = "test.pooled_count", .safety = Safety::once};
 
-/// The answers that a connection may hold, and the calls that wait for room.
-struct Room {
+/// The answers that a connection may hold, and the calls that wait for space.
+struct AnswerSpace {
   bool full = false;
   std::vector<std::function<void()>> parked;
 };
 
 class Collect : public Dispatcher::RespondTo {
  public:
-  Collect(std::vector<CallResult>& results, Room& room)
-      : path_(std::make_shared<Path>(results, room)) {}
+  Collect(std::vector<CallResult>& results, AnswerSpace& space)
+      : path_(std::make_shared<Path>(results, space)) {}
   void at_once(const CallResult& result) const override { path_->answer(1, result); }
   std::shared_ptr<ReturnPath> later() const override { return path_; }
   const Caller& caller() const override { return path_->caller; }
 
  private:
   struct Path : ReturnPath {
-    Path(std::vector<CallResult>& its_results, Room& its_room)
-        : results(its_results), room(its_room) {}
+    Path(std::vector<CallResult>& its_results, AnswerSpace& its_space)
+        : results(its_results), space(its_space) {}
     void answer(CallId, const CallResult& result) override { results.push_back(result); }
-    bool is_full() const override { return room.full; }
+    bool is_full() const override { return space.full; }
     bool park(const std::function<void()>& again) override {
-      room.parked.push_back(again);
+      space.parked.push_back(again);
       return true;
     }
 
     std::vector<CallResult>& results;
-    Room& room;
+    AnswerSpace& space;
     const Caller caller{.address = "127.0.0.1:4711", .connection = 3};
   };
 
@@ -100,7 +100,7 @@ struct World {
                          .arrived = now,
                          .looked_at = now,
                          .deadline = deadline},
-                        Collect{results, room});
+                        Collect{results, space});
   }
   void run_next_in_pool() {
     const auto work = std::move(pool.front());
@@ -116,7 +116,7 @@ struct World {
   int counted = 0;
   int ran_in_pool = 0;
   std::function<void(const Told&)> kept;
-  Room room;
+  AnswerSpace space;
   Dispatcher dispatcher;
   std::vector<CallResult> results;
 };
@@ -233,9 +233,9 @@ BOOST_AUTO_TEST_CASE(an_unknown_method_is_unimplemented_and_not_executed) {
 BOOST_AUTO_TEST_CASE(malformed_bytes_never_reach_a_handler) {
   World world;
   world.dispatcher.dispatch({.id = 1, .method = count_method.id, .metadata = {}, .body = "\x7f"},
-                            Collect{world.results, world.room});
+                            Collect{world.results, world.space});
   world.dispatcher.dispatch({.id = 2, .method = count_method.id, .metadata = "\x7f", .body = {}},
-                            Collect{world.results, world.room});
+                            Collect{world.results, world.space});
   BOOST_TEST(world.counted == 0);
   BOOST_TEST((world.results.at(0).code == Code::invalid_argument));
   BOOST_TEST((world.results.at(1).executed == Executed::no));
@@ -265,31 +265,31 @@ BOOST_AUTO_TEST_CASE(an_operation_that_changes_something_is_run_once) {
   BOOST_TEST(world.last_answer() == "1");
 }
 
-BOOST_AUTO_TEST_CASE(a_repetition_is_run_if_the_first_try_waits_for_room_and_both_are_answered) {
+BOOST_AUTO_TEST_CASE(a_repetition_is_run_if_the_first_try_waits_for_space_and_both_are_answered) {
   World world;
   const Metadata first{.op = {}, .origin = {.client = "c", .sequence = 1}, .entries = {}};
-  world.room.full = true;
+  world.space.full = true;
   world.call(pooled_count.id, first);
   world.run_next_in_pool();
-  BOOST_REQUIRE(world.room.parked.size() == 1);
-  world.room.full = false;  // of another connection
+  BOOST_REQUIRE(world.space.parked.size() == 1);
+  world.space.full = false;  // of another connection
   world.call(pooled_count.id, first);
   world.run_next_in_pool();
   BOOST_REQUIRE(world.results.size() == 2);
-  world.room.parked.front()();
+  world.space.parked.front()();
   BOOST_TEST(world.pool.empty());
   BOOST_TEST(world.counted == 1);
   BOOST_TEST(world.last_answer() == "1");
 }
 
-BOOST_AUTO_TEST_CASE(what_waited_for_room_is_run_when_there_is_some) {
+BOOST_AUTO_TEST_CASE(what_waited_for_space_is_run_when_there_is_some) {
   World world;
   const Metadata first{.op = {}, .origin = {.client = "c", .sequence = 1}, .entries = {}};
-  world.room.full = true;
+  world.space.full = true;
   world.call(pooled_count.id, first);
   world.run_next_in_pool();
-  world.room.full = false;
-  world.room.parked.front()();
+  world.space.full = false;
+  world.space.parked.front()();
   world.run_next_in_pool();
   BOOST_TEST(world.last_answer() == "1");
   world.call(pooled_count.id, first);

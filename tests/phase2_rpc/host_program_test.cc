@@ -287,12 +287,12 @@ BOOST_AUTO_TEST_CASE(the_largest_value_of_an_option_means_no_limit) {
                .connections_max = SIZE_MAX,
                .peer_connections_max = 1,
                .output_bytes_max = SIZE_MAX,
-               .write_patience = forever,
-               .hello_patience = forever,
+               .write_timeout = forever,
+               .hello_timeout = forever,
                .core = {SIZE_MAX, SIZE_MAX, {forever, forever}}}};
   RpcClient client{{.servers = {world.server->address()},
                     .core = {SIZE_MAX, SIZE_MAX, {forever, forever}},
-                    .connect_patience = forever,
+                    .connect_timeout = forever,
                     .back_off = {forever, forever},
                     .waits_for_hello = true},
                    {}};

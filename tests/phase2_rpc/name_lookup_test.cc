@@ -117,7 +117,7 @@ BOOST_AUTO_TEST_CASE(a_list_goes_on_while_the_name_of_its_first_server_is_looked
   texts::World world;
   std::optional<HeldName> held{std::in_place};
   RpcClient client{{.servers = {{.host = held->name, .port = 1}, world.server->address()},
-                    .connect_patience = 50ms},
+                    .connect_timeout = 50ms},
                    ignore};
   auto call = client.call_soon(RpcClient::request_of(echo, Text{}, {}), 30s);
   BOOST_TEST((call.get().code == Code::ok));

@@ -128,7 +128,7 @@ BOOST_AUTO_TEST_CASE(a_client_gets_to_every_address_of_a_name_whose_addresses_ro
     BOOST_REQUIRE(frozen.bind().has_value());
     for (int clients = 0; clients < 2; ++clients) {  // their first answers differ in order
       RpcClient client{
-          {.servers = {port.endpoint(name_of_rotating_addresses)}, .connect_patience = 50ms},
+          {.servers = {port.endpoint(name_of_rotating_addresses)}, .connect_timeout = 50ms},
           ignore};
       BOOST_TEST(client.call_and_wait(echo, Text{}, {}, 30s).answer.has_value());
     }

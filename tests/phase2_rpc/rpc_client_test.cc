@@ -101,7 +101,7 @@ BOOST_AUTO_TEST_CASE(a_first_server_that_is_frozen_does_not_make_the_list_useles
   World world;
   Acceptor frozen;  // its kernel accepts connections, but it says nothing
   RpcClient client{
-      {.servers = {frozen.address(), world.server->address()}, .connect_patience = 50ms}, ignore};
+      {.servers = {frozen.address(), world.server->address()}, .connect_timeout = 50ms}, ignore};
   const auto answered = client.call_and_wait(echo, Text{"to the second"}, {}, 30s);
   BOOST_TEST(answered.answer.value().text == "to the second");
   BOOST_TEST(client.counts().connected == 1U);
@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(a_first_server_that_is_frozen_does_not_make_the_list_useles
 
 BOOST_AUTO_TEST_CASE(by_default_a_list_of_two_with_the_first_frozen_is_within_a_tools_timeout) {
   const RpcClient::Options options;
-  BOOST_TEST((2 * options.connect_patience < RpcClient::timeout_default));
+  BOOST_TEST((2 * options.connect_timeout < RpcClient::timeout_default));
 }
 
 BOOST_AUTO_TEST_CASE(a_lone_server_is_sent_calls_before_it_has_said_hello) {

@@ -15,7 +15,7 @@ Bytes two_frames() {
                {.type = FrameType::request,
                 .flags = frame_idempotent,
                 .method = 17,
-                .patience_us = 1'000,
+                .timeout_us = 1'000,
                 .id = 42},
                "meta", "the body");
   append_frame(stream, {.type = FrameType::answer, .code = Code::not_found, .id = 7}, {}, {});
@@ -44,7 +44,7 @@ BOOST_AUTO_TEST_CASE(a_header_is_24_bytes_in_the_documented_order) {
                         .code = Code::unavailable,
                         .method = 0x0605,
                         .metadata_bytes = 0x0807,
-                        .patience_us = 0x0c0b0a09,
+                        .timeout_us = 0x0c0b0a09,
                         .id = 0x1413121110'0f0e0d});
   BOOST_TEST(bytes == ByteView("\x01\x02\x03\x04\x01\x03\x04\x0e\x05\x06\x07\x08"
                                "\x09\x0a\x0b\x0c\x0d\x0e\x0f\x10\x11\x12\x13\x14",

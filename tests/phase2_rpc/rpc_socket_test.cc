@@ -271,7 +271,7 @@ BOOST_AUTO_TEST_CASE(garbage_ends_the_connection_and_nothing_else) {
 
 BOOST_AUTO_TEST_CASE(one_who_says_no_whole_hello_is_dropped) {
   auto options = on_free_port();
-  options.hello_patience = 50ms;
+  options.hello_timeout = 50ms;
   World world{options};
   boost::asio::io_context loop;
   Bytes hello;
@@ -296,7 +296,7 @@ BOOST_AUTO_TEST_CASE(one_who_says_no_whole_hello_is_dropped) {
 BOOST_AUTO_TEST_CASE(a_client_that_never_reads_is_held_back_and_dropped) {
   auto options = on_free_port();
   options.output_bytes_max = 256 * 1024;
-  options.write_patience = 200ms;
+  options.write_timeout = 200ms;
   World world{options};
   boost::asio::io_context loop;
   tcp::socket glutton{loop};
@@ -319,7 +319,7 @@ BOOST_AUTO_TEST_CASE(clients_that_never_read_cost_no_more_memory_than_the_limits
   constexpr std::size_t gluttons = 16;
   auto options = on_free_port();
   options.output_bytes_max = 256 * 1024;
-  options.write_patience = 1h;  // a busy machine takes long for all this
+  options.write_timeout = 1h;  // a busy machine takes long for all this
   World world{options};
   boost::asio::io_context loop;
   const auto address = world.server->address();

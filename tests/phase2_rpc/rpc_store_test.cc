@@ -221,7 +221,7 @@ void check_that_sixteen_clients_see_one_store(Where where) {
     client.join();
   }
   const sim::CheckResult result = sim::check_history(history);
-  BOOST_TEST((result.verdict == sim::Verdict::linearizable), sim::describe(result.piece));
+  BOOST_TEST((result.verdict == sim::Verdict::linearizable), sim::describe(result.counterexample));
   BOOST_TEST(result.operations >= 16U * 50);
   // The checker works: it refuses the same history with one read of a value that was never written.
   for (sim::Operation& operation : history) {

@@ -140,7 +140,7 @@ BOOST_AUTO_TEST_CASE(a_call_that_is_cancelled_before_its_turn_is_not_run) {
 }
 
 BOOST_AUTO_TEST_CASE(a_slow_client_stays_connected_while_it_reads_its_answers) {
-  World world{{.silence_max = 1ms, .ping_patience = 1s}};
+  World world{{.silence_max = 1ms, .ping_timeout = 1s}};
   RawClient slow{world.server};
   slow.ask(big, calls);
   RawClient clock{world.server};  // gets a ping at each tick, ten a second

@@ -14,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t bytes_each_10_ms = 64 * 1024;
-constexpr KeepAlive::Options impatient{.silence_max = 200ms, .ping_patience = 300ms};
+constexpr KeepAlive::Options impatient{.silence_max = 200ms, .ping_timeout = 300ms};
 constexpr std::size_t large = 7 * 1024 * 1024;  // more than a second on the way
 
 }  // namespace

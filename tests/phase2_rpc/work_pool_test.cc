@@ -56,10 +56,10 @@ BOOST_AUTO_TEST_CASE(work_that_one_thread_has_taken_is_run_by_those_that_have_no
 }
 
 BOOST_AUTO_TEST_CASE(several_threads_run_each_piece_of_work_exactly_once) {
-  constexpr int pieces = 20'000;
-  std::vector<std::atomic<int>> runs(pieces);
+  constexpr int tasks = 20'000;
+  std::vector<std::atomic<int>> runs(tasks);
   {
-    WorkPool pool{4, pieces};
+    WorkPool pool{4, tasks};
     for (auto& run : runs) {
       BOOST_REQUIRE(pool.offer([&run] { ++run; }));
     }

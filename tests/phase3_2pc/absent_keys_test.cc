@@ -63,7 +63,7 @@ BOOST_FIXTURE_TEST_CASE(a_participant_that_has_told_a_higher_revision_asks_for_a
                         Overtaking) {
   erase_neighbours();
   const Revision absent = absent_at(1);
-  BOOST_TEST(absent > epoch_least);
+  BOOST_TEST(absent > epoch_min);
   cluster.release(2, 1);
   BOOST_TEST(created() > absent);
 }

@@ -11,7 +11,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "tests/common/kv/replica_cluster.h"
 
@@ -21,7 +21,7 @@ class Cluster : public test::ReplicaCluster {
  public:
   explicit Cluster(std::uint32_t count, TwoPhaseOptions options = {}, Duration latency = {})
       : ReplicaCluster(count, [this](NodeId id) { return make(id); },
-                       {.latency = latency, .introduction_of = introduction_of}),
+                       {.latency = latency, .handshake_of = handshake_of}),
         options_(options) {
     options_.listen = {};
     on_effects = [this](NodeId id, const Effects& out) { count_work(id, out); };
@@ -84,8 +84,8 @@ class Cluster : public test::ReplicaCluster {
     ++options_.seed;  // each run has its own
     return std::make_unique<TwoPhaseReplica>(id, ids(), options_);
   }
-  static Introduction introduction_of(const Replica& replica) {
-    return dynamic_cast<const TwoPhaseReplica&>(replica).identity().introduction();
+  static Handshake handshake_of(const Replica& replica) {
+    return dynamic_cast<const TwoPhaseReplica&>(replica).identity().handshake();
   }
 
   void count_work(NodeId id, const Effects& out) {

@@ -33,7 +33,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_lost_its_disk_is_kept_out_and_says_so) {
   cluster.wipe({3});
   cluster.start({3});
   cluster.pass(seconds{1});
-  BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
+  BOOST_TEST((cluster.at(3).identity().state() == DiskMemberState::waiting));
   const Reply reply = cluster.told(3, get(key));  // not NOT_FOUND
   BOOST_TEST((reply.status == Status::unavailable));
   BOOST_TEST(
@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(a_lost_disk_is_found_out_where_nothing_was_ever_committed) 
   cluster.wipe({3});
   cluster.start({3});
   cluster.pass(seconds{1});
-  BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
+  BOOST_TEST((cluster.at(3).identity().state() == DiskMemberState::waiting));
 }
 
 BOOST_AUTO_TEST_CASE(before_the_first_list_a_busier_node_of_another_cluster_puts_nobody_out) {
@@ -67,8 +67,7 @@ BOOST_AUTO_TEST_CASE(before_the_first_list_a_busier_node_of_another_cluster_puts
   cluster.pass(seconds{1});
   TwoPhaseReplica& founder = cluster.at(1);
   BOOST_TEST_REQUIRE((founder.identity().may_vote() && founder.changes().now().cluster == 0));
-  BOOST_TEST(founder.members().introduction.list.find({3})->disk ==
-             cluster.at(3).identity().disk());
+  BOOST_TEST(founder.members().handshake.list.find({3})->disk == cluster.at(3).identity().disk());
   Heartbeat strangers{};
   strangers.disk = cluster.at(3).identity().disk() + 2;
   strangers.applied = strangers.committed = 10;
@@ -157,7 +156,7 @@ BOOST_AUTO_TEST_CASE(who_waits_at_a_replica_that_is_found_to_be_lost_is_told_at_
   cluster.settle();
   cluster.cut = {{{1}, {2}}};
   cluster.pass(milliseconds{260});
-  BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
+  BOOST_TEST((cluster.at(3).identity().state() == DiskMemberState::waiting));
   BOOST_TEST((cluster.answers.contains(own) && cluster.answers.contains(forwarded)));
   BOOST_TEST(
       (cluster.answers[own].status == Status::unavailable));  // 1 has not recorded this process
@@ -180,7 +179,7 @@ BOOST_AUTO_TEST_CASE(any_peer_that_knows_a_later_boot_recognises_an_older_copy_o
   cluster.cut = {{{1}, {3}}, {{1}, {2}}};
   cluster.start({3});
   cluster.pass(milliseconds{300});  // 2 has not applied the write either, but knows the boot
-  BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
+  BOOST_TEST((cluster.at(3).identity().state() == DiskMemberState::waiting));
 }
 
 BOOST_AUTO_TEST_CASE(an_older_copy_of_a_coordinator_aborts_no_write_that_it_has_forgotten) {
@@ -245,7 +244,7 @@ BOOST_AUTO_TEST_CASE(a_disk_stays_known_through_restarts_and_snapshots) {
   cluster.start({3});
   cluster.pass(seconds{1});
   BOOST_TEST(cluster.at(1).identity().may_vote());
-  BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
+  BOOST_TEST((cluster.at(3).identity().state() == DiskMemberState::waiting));
 }
 
 BOOST_AUTO_TEST_CASE(a_new_replica_takes_no_part_before_it_has_heard_of_all_the_others) {

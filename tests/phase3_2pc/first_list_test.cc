@@ -12,8 +12,8 @@ BOOST_AUTO_TEST_CASE(a_founder_that_speaks_late_does_not_let_a_write_overtake_th
     cluster.wipe(node);
   }
   cluster.loses = [](const Cluster::Mail& mail) {
-    const auto introduction = wire::introduction_in(mail.message);
-    return mail.from == NodeId{2} && mail.to == NodeId{3} && introduction && introduction->answers;
+    const auto handshake = wire::handshake_in(mail.message);
+    return mail.from == NodeId{2} && mail.to == NodeId{3} && handshake && handshake->answers;
   };
   for (const NodeId node : {NodeId{1}, NodeId{2}, NodeId{3}}) {
     cluster.start(node);

@@ -16,7 +16,7 @@ BOOST_AUTO_TEST_CASE(while_a_disk_is_full_updates_are_refused_at_once_and_reads_
   cluster.told(1, put(key, "v"));
   cluster.pass(milliseconds{100});  // everything is recorded
   cluster.forget_counts();
-  cluster.at(3).see_room(false);
+  cluster.at(3).set_has_space(false);
   const Reply first = cluster.told(1, put(key, "w"));  // its vote says so before a heartbeat does
   BOOST_TEST((first.status == Status::unavailable));
   BOOST_TEST(first.why == "the disk of replica 3 is full");
@@ -38,7 +38,7 @@ BOOST_AUTO_TEST_CASE(while_a_disk_is_full_updates_are_refused_at_once_and_reads_
   BOOST_TEST(cluster.messages[MessageKind::prepare] == 0);  // by now all know it
   cluster.pass(seconds{1});
   BOOST_TEST((cluster.told(1, put(key, "x")).status == Status::unavailable));
-  cluster.at(3).see_room(true);
+  cluster.at(3).set_has_space(true);
   cluster.pass({});
   BOOST_TEST((cluster.told(1, put(key, "y")).status == Status::ok));
   check_alike(cluster, 3);
@@ -51,7 +51,7 @@ BOOST_AUTO_TEST_CASE(what_was_promised_before_the_disk_was_full_is_carried_out) 
   const RequestId request = cluster.ask(1, put(key, "v"));
   cluster.settle();
   BOOST_TEST(cluster.at(2).participant().prepared() == 1);
-  cluster.at(2).see_room(false);
+  cluster.at(2).set_has_space(false);
   cluster.cut.clear();
   cluster.pass(milliseconds{200});
   BOOST_TEST((cluster.answers[request].status == Status::ok));
@@ -63,7 +63,7 @@ BOOST_AUTO_TEST_CASE(what_was_promised_before_the_disk_was_full_is_carried_out) 
 
 BOOST_AUTO_TEST_CASE(a_home_whose_disk_is_full_begins_nothing) {
   Cluster cluster{3};
-  cluster.at(3).see_room(false);
+  cluster.at(3).set_has_space(false);
   cluster.cut = {{{3}, {1}}, {{3}, {2}}};  // the others do not know it
   cluster.pass(milliseconds{10});
   cluster.cut.clear();

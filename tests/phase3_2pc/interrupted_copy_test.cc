@@ -7,7 +7,7 @@
 namespace kv::two_phase {
 namespace {
 
-/// Node 1 adds node 3, which has received only the first piece of its copy.
+/// Node 1 adds node 3, which has received only the first chunk of its copy.
 struct BegunCopy {
   BegunCopy() {
     cluster.told(1, put("k", "v"));
@@ -16,7 +16,7 @@ struct BegunCopy {
     cluster.start_role(3, "participant");
     cluster.loses = [](const Cluster::Mail& mail) {
       return mail.is(MessageKind::snapshot_chunk, {1}, {3}) &&
-             wire::decode<SnapshotChunk>(ByteView{mail.message}.substr(1)).value().place > 0;
+             wire::decode<SnapshotChunk>(ByteView{mail.message}.substr(1)).value().index > 0;
     };
     add_by(1);
     cluster.pass(std::chrono::milliseconds{500});
@@ -52,7 +52,7 @@ BOOST_AUTO_TEST_CASE(the_next_copy_owes_nothing_to_it) {
   check_after_a_restart("w");
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_of_the_new_member_loses_no_piece) {
+BOOST_AUTO_TEST_CASE(a_snapshot_of_the_new_member_loses_no_chunk) {
   cluster.snapshot(3);
   lose_nothing();
   check_after_a_restart("v");
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(the_new_members_participant_may_restart) {
   check_after_a_restart("v");
 }
 
-BOOST_AUTO_TEST_CASE(its_late_pieces_never_become_a_members_data) {
+BOOST_AUTO_TEST_CASE(its_late_chunks_never_become_a_members_data) {
   wait();
   cluster.told(1, put("k", "w"));
   cluster.loses = [](const Cluster::Mail& mail) {

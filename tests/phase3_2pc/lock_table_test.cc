@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(with_no_wait_every_conflicting_claim_dies) {
   BOOST_TEST((table.take(mine, changes) == Verdict::dies));
 }
 
-BOOST_AUTO_TEST_CASE(a_busy_key_does_not_keep_the_room_from_an_older_claim) {
+BOOST_AUTO_TEST_CASE(a_busy_key_does_not_keep_the_budget_from_an_older_claim) {
   LockTable table{Conflict::home, 10};
   LockChanges changes;
   Claim holder = own(1, {"busy"}, 10);
@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(a_busy_key_does_not_keep_the_room_from_an_older_claim) {
   BOOST_TEST(same_key.holds);
 }
 
-BOOST_AUTO_TEST_CASE(an_own_claim_without_room_holds_no_key_and_is_passed_by_others) {
+BOOST_AUTO_TEST_CASE(an_own_claim_without_budget_holds_no_key_and_is_passed_by_others) {
   LockTable table{Conflict::wait_die, 10};
   LockChanges changes;
   Claim large = own(1, {"a"}, 10);
@@ -157,7 +157,7 @@ BOOST_AUTO_TEST_CASE(an_own_claim_without_room_holds_no_key_and_is_passed_by_oth
   BOOST_TEST((table.take(older, changes) == Verdict::waits));
   BOOST_TEST((table.take(passes, changes) == Verdict::granted));
   table.release(large, changes);
-  BOOST_TEST(changes.granted.empty());  // there is room, but another one has the key
+  BOOST_TEST(changes.granted.empty());  // the budget suffices, but another one has the key
   table.release(passes, changes);
   BOOST_TEST((changes.granted == std::vector<Claim*>{&older}));
   table.release(older, changes);

@@ -129,16 +129,16 @@ BOOST_AUTO_TEST_CASE(adding_a_member_at_a_new_address_changes_every_list) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_that_is_about_to_end_takes_no_piece_of_a_new_members_copy) {
+BOOST_AUTO_TEST_CASE(a_snapshot_that_is_about_to_end_takes_no_chunk_of_a_new_members_copy) {
   Cluster cluster{1};
-  constexpr int keys = 20;  // more pieces than are sent at once
+  constexpr int keys = 20;  // more chunks than are sent at once
   for (int i = 0; i < keys; ++i) {
     cluster.told(1, put(std::to_string(i), std::string(200'000, 'x')));
   }
   cluster.start({2});
   cluster.pass(seconds{1});
   BOOST_REQUIRE(cluster.at(1).begin_snapshot());
-  while (cluster.at(1).next_snapshot_piece().size() > 1) {  // the last piece has one byte
+  while (cluster.at(1).next_snapshot_piece().size() > 1) {  // the last chunk has one byte
   }
   cluster.loses = [](const Cluster::Mail& mail) {
     return mail.is(MessageKind::snapshot_ack, {2}, {1});

@@ -204,7 +204,7 @@ BOOST_AUTO_TEST_CASE(a_minority_replaces_only_a_member_that_the_caller_calls_dea
 
 BOOST_AUTO_TEST_CASE(a_removed_coordinator_that_joins_again_does_not_deny_what_the_others_commit) {
   TwoPhaseOptions options;
-  options.denial_patience = std::chrono::minutes{1};  // so it still waits when it is back
+  options.denial_timeout = std::chrono::minutes{1};  // so it still waits when it is back
   Cluster cluster{3, options};
   const std::string key = cluster.key_of_home(3);
   cluster.cut = {{{1}, {3}}, {{2}, {3}}};
@@ -215,9 +215,9 @@ BOOST_AUTO_TEST_CASE(a_removed_coordinator_that_joins_again_does_not_deny_what_t
   BOOST_TEST((removal_of(cluster, 3, std::vector<NodeId>{}) == Status::ok));
   BOOST_TEST(cluster.told(1, get(key)).value == "new");
   cluster.cut.clear();
-  cluster.introduce({1}, {3});  // it learns of its removal …
+  cluster.send_handshake({1}, {3});  // it learns of its removal …
   cluster.settle();
-  cluster.introduce({3}, {1});  // … and applies
+  cluster.send_handshake({3}, {1});  // … and applies
   const RequestId add = cluster.change(1, {.verb = MemberVerb::add, .node = {3}});
   BOOST_TEST((await_answer(cluster, add).status == Status::ok));
   BOOST_TEST((await_answer(cluster, write).status == Status::unknown));

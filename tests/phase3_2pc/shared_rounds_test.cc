@@ -49,7 +49,7 @@ Duration run_busy_clients(Cluster& cluster, std::uint32_t nodes, int writes,
   return longest;
 }
 
-std::size_t most_forces(const Cluster& cluster) {
+std::size_t forces_max(const Cluster& cluster) {
   std::size_t most = 0;
   for (const auto& [node, count] : cluster.forces) {
     most = std::max(most, count);
@@ -79,7 +79,7 @@ BOOST_AUTO_TEST_CASE(five_busy_coordinators_share_two_syncs_for_most_clients) {
   constexpr int writes = 1500;
   Cluster cluster{5};
   BOOST_TEST((run_busy_clients(cluster, 5, writes) < step_timeout));
-  BOOST_TEST(writes / most_forces(cluster) >= 20U);  // 30 if no client ever missed a round
+  BOOST_TEST(writes / forces_max(cluster) >= 20U);  // 30 if no client ever missed a round
   BOOST_TEST(cluster.retries == 0);
   cluster.pass(step_timeout);
   check_alike(cluster, 5);
@@ -93,7 +93,7 @@ BOOST_AUTO_TEST_CASE(no_round_waits_for_the_forwards_of_a_replica_without_client
   Cluster cluster{5};
   cluster.sent.clear();
   BOOST_TEST((run_busy_clients(cluster, 1, writes) < step_timeout));
-  BOOST_TEST(writes / most_forces(cluster) >= 20U);
+  BOOST_TEST(writes / forces_max(cluster) >= 20U);
   BOOST_TEST(cluster.messages[MessageKind::forward] < cluster.messages[MessageKind::prepare]);
 }
 
@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(a_replica_that_sits_a_round_out_ends_the_callers_wait) {
   Cluster cluster{5};
   run_busy_clients(cluster, 5, 300);
   cluster.pass(step_timeout);
-  const auto tell_round = [&cluster](NodeId from, std::uint64_t round) {
+  const auto send_round = [&cluster](NodeId from, std::uint64_t round) {
     const auto last = std::find_if(cluster.sent.rbegin(), cluster.sent.rend(), [&](auto& mail) {
       return mail.is(MessageKind::prepare, from, {5});
     });
@@ -172,8 +172,8 @@ BOOST_AUTO_TEST_CASE(a_replica_that_sits_a_round_out_ends_the_callers_wait) {
     cluster.deliver_one();
   };
   const std::uint64_t next = highest_round(cluster) + 1;
-  tell_round({4}, 0);  // node 5 has not heard yet that node 4 agrees again
-  tell_round({1}, next);
+  send_round({4}, 0);  // node 5 has not heard yet that node 4 agrees again
+  send_round({1}, next);
   BOOST_TEST(std::ranges::any_of(cluster.mail(), [next](const Cluster::Mail& mail) {
     return mail.is(MessageKind::prepare, {5}, {1}) &&
            list_in(ByteView{mail.message}.substr(1)).value().header.round == next;

@@ -44,7 +44,7 @@ int messages_for_a_snapshot(Duration each, int lost) {
       }
     }
     sender.send_chunks(now,
-                       [&] { return Bytes(made++ < chunks ? snapshot_piece_bytes_max : 0, 'v'); });
+                       [&] { return Bytes(made++ < chunks ? snapshot_chunk_bytes_max : 0, 'v'); });
     Effects out;
     outbox.flush(NodeId{1}, {}, Outbox::Later::leaves_too, out);
     for (const Send& send : out.sends) {

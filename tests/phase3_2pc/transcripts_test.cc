@@ -16,7 +16,7 @@ std::unique_ptr<Replica> make(NodeId self, const std::vector<NodeId>& nodes,
   }
   TwoPhaseOptions options = options_of(choices);
   options.seed = self.value;
-  options.note_level = Level::debug;
+  options.log_level = Level::debug;
   options.listen = {};
   return std::make_unique<TwoPhaseReplica>(self, nodes, options);
 }

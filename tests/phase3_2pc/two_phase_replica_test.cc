@@ -104,7 +104,7 @@ BOOST_AUTO_TEST_CASE(a_home_that_is_down_may_have_begun_an_update_until_it_count
 }
 
 BOOST_AUTO_TEST_CASE(what_was_given_up_is_promised_no_more_however_late_it_comes) {
-  Cluster cluster{3, {.forward_patience = milliseconds{200}}};
+  Cluster cluster{3, {.forward_timeout = milliseconds{200}}};
   const std::string key = cluster.key_of_home(3);
   cluster.cut = {{{3}, {1}}};
   const RequestId request = cluster.ask(1, put(key, "v"));
@@ -118,7 +118,7 @@ BOOST_AUTO_TEST_CASE(what_was_given_up_is_promised_no_more_however_late_it_comes
 }
 
 BOOST_AUTO_TEST_CASE(what_a_restarted_replica_gave_up_before_is_promised_no_more) {
-  Cluster cluster{3, {.forward_patience = milliseconds{200}}};
+  Cluster cluster{3, {.forward_timeout = milliseconds{200}}};
   const std::string key = cluster.key_of_home(3);
   cluster.cut = {{{3}, {1}}};
   const RequestId request = cluster.ask(1, put(key, "v"));
@@ -181,7 +181,7 @@ BOOST_AUTO_TEST_CASE(an_update_of_a_key_in_doubt_ends_before_its_client_gives_up
 
 /// Otherwise it would abort if one message were lost, and so would all that wait behind it.
 BOOST_AUTO_TEST_CASE(an_update_whose_turn_comes_too_late_for_a_lost_message_does_not_begin) {
-  Cluster cluster{3, {.vote_patience = seconds{10}, .silence = seconds{10}}};
+  Cluster cluster{3, {.vote_timeout = seconds{10}, .silence = seconds{10}}};
   const std::string key = cluster.key_of_home(1);
   cluster.cut = {{{3}, {1}}};
   cluster.ask(1, put(key, "first"));
@@ -368,7 +368,7 @@ BOOST_AUTO_TEST_CASE(batches_from_everywhere_neither_deadlock_nor_lose_anything)
   }
 }
 
-BOOST_AUTO_TEST_CASE(large_updates_that_wait_for_room_block_nobody_elsewhere) {
+BOOST_AUTO_TEST_CASE(large_updates_that_wait_for_budget_block_nobody_elsewhere) {
   for (const Conflict conflict : {Conflict::wait_die, Conflict::no_wait}) {
     Cluster cluster{3, {.conflict = conflict, .open_bytes_max = 100}};
     std::vector<RequestId> asked;
@@ -395,7 +395,7 @@ BOOST_AUTO_TEST_CASE(large_updates_that_wait_for_room_block_nobody_elsewhere) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(updates_that_wait_for_room_block_no_batch_of_another_home) {
+BOOST_AUTO_TEST_CASE(updates_that_wait_for_budget_block_no_batch_of_another_home) {
   for (const Conflict conflict : {Conflict::home, Conflict::wait_die}) {
     Cluster cluster{3, {.conflict = conflict, .open_bytes_max = 100}};
     std::vector<RequestId> asked;
@@ -408,7 +408,8 @@ BOOST_AUTO_TEST_CASE(updates_that_wait_for_room_block_no_batch_of_another_home) 
       return key;
     };
     for (const std::uint32_t home : {1U, 2U}) {
-      // The batch uses all the room. The PUT waits, and the other home's batch needs its key.
+      // The batch uses the whole byte budget. The PUT waits, and the other home's batch needs its
+      // key.
       const Command batch{.verb = Verb::batch,
                           .writes = {{cluster.key_of_home(home), std::string(100, 'x')},
                                      {second_key(3 - home), "y"}}};
@@ -453,7 +454,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_stays_as_it_was_while_changes_come) {
   }));
   const std::uint64_t checksum = cluster.at(2).participant().state().checksum();
   cluster.crash({2});
-  cluster.start({2});  // the image, and the records after it
+  cluster.start({2});  // the snapshot, and the records after it
   BOOST_TEST(cluster.at(2).participant().state().checksum() == checksum);
   BOOST_TEST(cluster.told(2, get("k7")).value == "new");
   cluster.pass(seconds{1});

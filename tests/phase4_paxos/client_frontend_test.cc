@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(a_batch_follows_the_open_one_before_it_until_that_is_given_
   open.frontend.tick(at(50), open.said.output);
   BOOST_TEST(follows());
 
-  open.frontend.tick(at(2) + open.options.command_patience, open.said.output);
+  open.frontend.tick(at(2) + open.options.command_timeout, open.said.output);
   BOOST_TEST((open.answer().status == Status::unknown));
   BOOST_TEST(!follows());
   open.frontend.on_replied(replied(boot, 2, open.batch()), open.said.output);
@@ -97,9 +97,9 @@ BOOST_AUTO_TEST_CASE(a_batch_that_has_waited_here_holds_its_budget_for_a_whole_t
   open.forward_batches(43, put("second", ""));
   open.frontend.on_replied(replied(boot, 1, open.batch()), open.said.output);
   open.frontend.tick(at(3900), open.said.output);
-  open.frontend.tick(at(100) + open.options.command_patience, open.said.output);
+  open.frontend.tick(at(100) + open.options.command_timeout, open.said.output);
   BOOST_TEST(open.said.effects.answers.size() == 1U);
-  open.frontend.tick(at(3900) + open.options.command_patience, open.said.output);
+  open.frontend.tick(at(3900) + open.options.command_timeout, open.said.output);
   BOOST_TEST((open.said.effects.answers.at(1).reply.status == Status::unknown));
 }
 
@@ -187,7 +187,7 @@ namespace {
 /// Replica 1 of three, in the boot that follows `records`. The test reads what it sends.
 struct Third {
   explicit Third(const std::vector<Bytes>& before)
-      : replica{one, {one, two, three}, {.seed = 5, .note_level = Level::error}}, records(before) {
+      : replica{one, {one, two, three}, {.seed = 5, .log_level = Level::error}}, records(before) {
     for (const Bytes& record : before) {
       replica.recover(record);
     }

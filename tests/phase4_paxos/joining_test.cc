@@ -35,7 +35,7 @@ struct Joining {
   test::ReplicaCluster cluster{
       2, [](NodeId self) {
         const PaxosOptions options{
-            .seed = self.value, .note_level = Level::error, .window_slots = 16};
+            .seed = self.value, .log_level = Level::error, .window_slots = 16};
         return std::make_unique<PaxosReplica>(self, std::vector{one}, options);
       }};
 };

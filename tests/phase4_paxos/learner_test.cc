@@ -128,7 +128,7 @@ BOOST_AUTO_TEST_CASE(while_another_catches_up_the_log_is_kept_from_where_it_is) 
     return chunk.first.second == 0;  // a snapshot has one first chunk
   });
   BOOST_TEST(snapshots == 1);
-  pass(2 * options.image_patience);
+  pass(2 * options.snapshot_transfer_timeout);
   choose(1);
   BOOST_TEST(first.kept_from().value + options.log_slots_max >= chosen);
 }
@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(while_the_leader_sends_no_snapshot_another_peer_is_soon_ask
     }
   }
   // The learner does not wait until the leader's transfer to another peer times out.
-  BOOST_TEST((now < at(0) + options.image_patience));
+  BOOST_TEST((now < at(0) + options.snapshot_transfer_timeout));
 }
 
 BOOST_AUTO_TEST_CASE(a_learner_keeps_asking_the_only_peer_that_can_send_a_snapshot) {
@@ -244,7 +244,7 @@ BOOST_AUTO_TEST_CASE(a_learner_that_never_takes_the_first_chunk_loses_its_transf
     first.on_snapshot_ask(now, asker, {.snapshot = 0, .chunk = 0, .end = 1}, said_by_first.output);
     return said_by_first.to<SnapshotChunk>(asker).has_value();
   };
-  for (; now < at(0) + options.image_patience / 2; now += options.knock_every) {
+  for (; now < at(0) + options.snapshot_transfer_timeout / 2; now += options.knock_every) {
     BOOST_TEST(gets_chunk(two));
     BOOST_TEST(!gets_chunk(three));
   }
@@ -290,7 +290,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_had_to_wait_for_a_transfer_comes_before_the
   second.catch_up_to(now, {chosen});
   pass(std::chrono::milliseconds{35});
   BOOST_TEST(!second.begin_snapshot());
-  pass(2 * options.image_patience);
+  pass(2 * options.snapshot_transfer_timeout);
   choose(20);
   second.catch_up_to(now, {chosen});
   pass(long_enough);
@@ -332,7 +332,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_shows_what_it_began_with_though_two_transfers_co
   const std::uint64_t checksum = second.checksum();
   BOOST_TEST(second.begin_snapshot());
   for (int snapshot = 0; snapshot < 2; ++snapshot) {
-    pass(2 * options.image_patience);  // nobody reads, so little is kept
+    pass(2 * options.snapshot_transfer_timeout);  // nobody reads, so little is kept
     choose(20);
     second.catch_up_to(now, {chosen});
     pass(long_enough);

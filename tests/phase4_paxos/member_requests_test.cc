@@ -102,7 +102,7 @@ BOOST_FIXTURE_TEST_CASE(no_more_changes_wait_than_its_limit, AtFrontend) {
 }
 
 BOOST_FIXTURE_TEST_CASE(a_disk_that_applied_only_before_the_request_may_be_gone, AtFrontend) {
-  disk.hear(at(0), {9}, {.disk = 5, .standing = DiskStanding::waiting});
+  disk.hear(at(0), {9}, {.disk = 5, .state = DiskMemberState::waiting});
   frontend.ask(at(1), {7}, {.verb = MemberVerb::add, .node = {9}}, said.output);
   tick(1, one);
   BOOST_TEST(!asked()->replies.applicant.has_value());
@@ -110,10 +110,10 @@ BOOST_FIXTURE_TEST_CASE(a_disk_that_applied_only_before_the_request_may_be_gone,
 
 BOOST_FIXTURE_TEST_CASE(who_is_being_added_is_listened_to, AtFrontend) {
   ask(MemberVerb::add, {9});
-  BOOST_TEST((frontend.joining() == std::vector<Member>{{{9}, "h:9", MemberStanding::joining}}));
+  BOOST_TEST((frontend.joining() == std::vector<Member>{{{9}, "h:9", MemberState::joining}}));
   tick(0, one);
   BOOST_TEST(!asked()->replies.applicant.has_value());
-  disk.hear(at(10), {9}, {.disk = 5, .standing = DiskStanding::waiting});
+  disk.hear(at(10), {9}, {.disk = 5, .state = DiskMemberState::waiting});
   said.clear();
   tick(100, one);
   BOOST_TEST(asked()->replies.applicant.value().disk == 5U);

@@ -108,7 +108,7 @@ BOOST_AUTO_TEST_CASE(records_of_before_disks_waited_are_understood) {
 
 BOOST_AUTO_TEST_CASE(disks_that_are_missing_in_the_list_are_named_as_far_as_they_are_known) {
   std::vector<Voter> voters = Configurations{{one, two, three}}.latest().voters;
-  disk.hear(at(0), two, {.disk = 2, .standing = DiskStanding::member, .list = known.disks({1})});
+  disk.hear(at(0), two, {.disk = 2, .state = DiskMemberState::member, .list = known.disks({1})});
   voters = disk.with_disks(voters);
   BOOST_TEST(voters[0].disk == 11U);
   BOOST_TEST(voters[1].disk == 2U);

@@ -21,7 +21,7 @@ class PaxosProtocol final : public sim::Protocol {
   explicit PaxosProtocol(PaxosOptions options = {}, RolesLive roles = RolesLive::together)
       : options_(options), roles_(roles) {
     options_.watch_durability = options.acceptor == AcceptorMemory::durable;
-    options_.note_level = Level::error;
+    options_.log_level = Level::error;
   }
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
@@ -57,7 +57,7 @@ class PaxosProtocol final : public sim::Protocol {
   }
 
   /// The replicas log from this level on, instead of errors only.
-  void log_from(Level level) { options_.note_level = level; }
+  void log_from(Level level) { options_.log_level = level; }
 
   const Invariants& invariants() const { return invariants_; }
 

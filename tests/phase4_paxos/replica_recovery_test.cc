@@ -1,7 +1,7 @@
 // Restarts of a replica and of its roles, as its host sees them.
 #include <boost/test/unit_test.hpp>
 
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase4_paxos/sim/late_roles.h"
 #include "tests/common/kv/replica_cluster.h"
@@ -17,7 +17,7 @@ struct World {
   explicit World(const std::vector<Bytes>& before = {}, ReadsBy reads = ReadsBy::majority)
       : cluster{1,
                 [reads](NodeId self) {
-                  const PaxosOptions options{.seed = 5, .note_level = Level::error, .reads = reads};
+                  const PaxosOptions options{.seed = 5, .log_level = Level::error, .reads = reads};
                   return std::make_unique<PaxosReplica>(self, std::vector{self}, options);
                 },
                 {.ticks = test::Ticks::separate}},
@@ -65,9 +65,9 @@ constexpr Duration long_enough = std::chrono::seconds{1};
 /// The other founders have recorded the first disk of this node, and nobody objects.
 void found(PaxosReplica& replica, const std::vector<NodeId>& others, Effects& out) {
   for (const NodeId other : others) {
-    const Introduction answer{
+    const Handshake answer{
         .disk = other.value, .answers = true, .noted = replica.disk().identity().disk()};
-    replica.receive(at(0), other, wire::encode_introduction(answer), out);
+    replica.receive(at(0), other, wire::encode_handshake(answer), out);
   }
   replica.tick(at(500), out);
 }
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(who_waits_while_the_learner_is_dead_is_answered_by_its_next
 }
 
 BOOST_AUTO_TEST_CASE(a_snapshot_keeps_the_promise_of_an_acceptor_that_may_not_speak_yet) {
-  const PaxosOptions options{.seed = 5, .note_level = Level::error};
+  const PaxosOptions options{.seed = 5, .log_level = Level::error};
   Effects out;
   PaxosReplica waiting{one, {one, two}, options};
   waiting.recover(pack(Promised{ballot(7, 2)}));
@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_keeps_the_promise_of_an_acceptor_that_may_not_sp
 
 // Another disk of this node may have sent a batch with that number. Its replies are not ours.
 BOOST_AUTO_TEST_CASE(nothing_is_handed_in_before_it_is_known_whether_this_disk_may_speak) {
-  PaxosReplica replica{one, {one, two, three}, {.seed = 5, .note_level = Level::error}};
+  PaxosReplica replica{one, {one, two, three}, {.seed = 5, .log_level = Level::error}};
   const auto forwarded = [](const Effects& out) {
     return std::ranges::any_of(
         out.sends, [](const Send& send) { return kind_of(send.message) == Kind::forward; });
@@ -166,7 +166,7 @@ BOOST_AUTO_TEST_CASE(nothing_is_handed_in_before_it_is_known_whether_this_disk_m
 
 BOOST_AUTO_TEST_CASE(a_disk_that_is_let_in_numbers_its_boots_as_no_other_of_its_node_did) {
   const std::vector<NodeId> founders{two, three};
-  PaxosReplica replica{one, founders, {.seed = 5, .note_level = Level::error}};
+  PaxosReplica replica{one, founders, {.seed = 5, .log_level = Level::error}};
   Effects out;
   replica.start(at(0), out);
   Configurations all{founders};
@@ -222,7 +222,7 @@ struct Left {
   }
 
   static PaxosOptions options() {
-    return {.seed = 5, .note_level = Level::error, .pipeline_slots = 4, .window_slots = 4};
+    return {.seed = 5, .log_level = Level::error, .pipeline_slots = 4, .window_slots = 4};
   }
   PaxosReplica replica{one, {one, two}, options()};
   Effects out;
@@ -274,7 +274,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_from_before_members_changed_is_read) {
   first.put();
   first.pass(long_enough);
   BOOST_REQUIRE(first.replica.begin_snapshot());
-  PaxosReplica later{one, {one}, {.seed = 5, .note_level = Level::error}};
+  PaxosReplica later{one, {one}, {.seed = 5, .log_level = Level::error}};
   for (Bytes chunk = first.replica.next_snapshot_piece(); !chunk.empty();
        chunk = first.replica.next_snapshot_piece()) {
     if (const auto head = unpack_with_body<Head>(chunk)) {
@@ -426,7 +426,7 @@ BOOST_AUTO_TEST_CASE(no_transfer_waits_for_a_snapshot_that_waits_for_the_accepto
   BOOST_TEST(left.replica.learner()->receives_snapshot());
 }
 
-BOOST_AUTO_TEST_CASE(a_diskless_restart_has_no_places_for_the_slots_that_were_never_recorded) {
+BOOST_AUTO_TEST_CASE(a_diskless_restart_keeps_no_state_for_the_slots_that_were_never_recorded) {
   Effects out;
   PaxosReplica replica{one, {one, two}, {.acceptor = AcceptorMemory::diskless}};
   replica.recover(pack(Learned{.first = {100'000}, .values = {""}}));
@@ -443,7 +443,7 @@ BOOST_AUTO_TEST_CASE(a_restart_knows_such_a_slot_as_chosen_that_waited_behind_a_
   BOOST_TEST(Left{first.out.records}.replica.applied().value == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(a_restarted_acceptor_has_no_places_for_slots_that_a_snapshot_skipped) {
+BOOST_AUTO_TEST_CASE(a_restarted_acceptor_keeps_no_state_for_slots_that_a_snapshot_skipped) {
   const Slot far{20'000'000};
   Left left;
   left.hear(Learned{.first = {1}, .kept_from = far, .applied = far});

@@ -39,16 +39,16 @@ struct World {
   }
 
   void start(NodeId node, std::vector<host::RoleFailure> failures = {}) {
-    Place& place = at(node);
-    place.transport = network.join(node);
-    place.host = must(host::ReplicaHost::start(
+    MemberMachine& machine = at(node);
+    machine.transport = network.join(node);
+    machine.host = must(host::ReplicaHost::start(
         std::make_unique<RoleThreads>(node, std::vector<NodeId>{{1}, {2}, {3}},
                                       PaxosOptions{.seed = node.value,
-                                                   .note_level = Level::error,
+                                                   .log_level = Level::error,
                                                    .election_min = timeout,
                                                    .election_max = 2 * timeout,
                                                    .beat_every = timeout / 5}),
-        *place.disk, *place.transport, *log,
+        *machine.disk, *machine.transport, *log,
         {.self = node,
          .directory = "d",
          .segment_bytes = 64 * 1024,
@@ -70,13 +70,13 @@ struct World {
   void change(MemberVerb verb, NodeId node) {
     std::size_t next = 0;
     BOOST_REQUIRE(eventually([&] {
-      Place& place = places[next++ % places.size()];
-      if (!place.host) {
+      MemberMachine& machine = machines[next++ % machines.size()];
+      if (!machine.host) {
         return false;
       }
       const auto promise = std::make_shared<std::promise<Reply>>();
-      place.host->change_members({.verb = verb, .node = node, .address = {}},
-                                 [promise](const Reply& reply) { promise->set_value(reply); });
+      machine.host->change_members({.verb = verb, .node = node, .address = {}},
+                                   [promise](const Reply& reply) { promise->set_value(reply); });
       const Reply reply = promise->get_future().get();
       BOOST_REQUIRE_MESSAGE(reply.status == Status::ok || reply.status == Status::unavailable,
                             reply.why);
@@ -92,23 +92,23 @@ struct World {
   }
   std::uint64_t snapshots() const {
     std::uint64_t sum = 0;
-    for (const Place& place : places) {
-      sum += place.host ? place.host->counts().snapshots.read() : 0;
+    for (const MemberMachine& machine : machines) {
+      sum += machine.host ? machine.host->counts().snapshots.read() : 0;
     }
     return sum;
   }
 
-  struct Place {
+  struct MemberMachine {
     std::unique_ptr<host::MemoryDisk> disk = std::make_unique<host::MemoryDisk>();
     std::unique_ptr<host::PeerTransport> transport;
     std::unique_ptr<host::ReplicaHost> host;
   };
-  Place& at(NodeId node) { return places[node.value - 1]; }
+  MemberMachine& at(NodeId node) { return machines[node.value - 1]; }
 
   const milliseconds timeout;  // of requests that wait for a leader
   std::unique_ptr<host::Log> log = must(host::Log::open({.path = "/dev/null"}));
   host::MemoryNetwork network;
-  std::array<Place, nodes + 1> places;
+  std::array<MemberMachine, nodes + 1> machines;
 };
 
 /// A client of one replica. It counts in its own key, and remembers the acknowledged number.
@@ -232,9 +232,9 @@ BOOST_AUTO_TEST_CASE(a_member_that_lost_its_disk_is_let_in_on_its_new_one) {
 }
 
 BOOST_AUTO_TEST_CASE(what_a_restarted_role_did_not_find_on_the_disk_is_never_said) {
-  RoleThreads replica{{1}, {{1}}, {.seed = 1, .note_level = Level::error}};
+  RoleThreads replica{{1}, {{1}}, {.seed = 1, .log_level = Level::error}};
   std::counting_semaphore<> news{0};
-  replica.tell_news([&news] { news.release(); });
+  replica.set_on_news([&news] { news.release(); });
   const Instant now{};
   Effects out;
   replica.start(now, out);
@@ -261,7 +261,7 @@ BOOST_AUTO_TEST_CASE(what_a_restarted_role_did_not_find_on_the_disk_is_never_sai
 /// The learner applies a slot when the acceptor has recorded it. Then a crash must not leave a disk
 /// that says "all up to here is applied" and lacks a value.
 BOOST_AUTO_TEST_CASE(no_record_says_that_a_slot_is_applied_before_its_value_is_recorded) {
-  RoleThreads replica{{1}, {{1}}, {.seed = 1, .note_level = Level::error}};
+  RoleThreads replica{{1}, {{1}}, {.seed = 1, .log_level = Level::error}};
   Effects out;
   replica.start(Instant{}, out);
   replica.tick(Instant{std::chrono::seconds{1}}, out);
@@ -291,7 +291,7 @@ BOOST_AUTO_TEST_CASE(no_record_says_that_a_slot_is_applied_before_its_value_is_r
 }
 
 BOOST_AUTO_TEST_CASE(a_role_dies_alone_and_all_may) {
-  RoleThreads replica{{1}, {{1}}, {.seed = 1, .note_level = Level::error}};
+  RoleThreads replica{{1}, {{1}}, {.seed = 1, .log_level = Level::error}};
   Effects out;
   replica.start(Instant{}, out);
   replica.tick(Instant{std::chrono::seconds{1}}, out);

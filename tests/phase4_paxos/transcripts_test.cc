@@ -11,7 +11,7 @@ std::unique_ptr<Replica> make(NodeId self, const std::vector<NodeId>& nodes,
                               const test::Cast::Settings& settings) {
   PaxosOptions replica_options;
   replica_options.seed = self.value;
-  replica_options.note_level = Level::debug;
+  replica_options.log_level = Level::debug;
   if (settings.contains("leader")) {
     replica_options.leadership = Leadership::none;
   }

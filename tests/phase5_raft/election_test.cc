@@ -171,9 +171,9 @@ BOOST_AUTO_TEST_CASE(a_follower_that_receives_no_communication_over_a_period_beg
   const Duration waits = group.replica(2).wake_at() - group.clock(2);
   group.step(2, [waits](RaftReplica& replica, Instant now, Effects& out) {
     replica.tick(now + waits - Duration{1}, out);
-    BOOST_TEST((replica.raft_node()->raft().role() == Role::follower));
+    BOOST_TEST((replica.raft_store()->raft().role() == Role::follower));
     replica.tick(now + waits, out);
-    BOOST_TEST((replica.raft_node()->raft().role() == Role::pre_candidate));
+    BOOST_TEST((replica.raft_store()->raft().role() == Role::pre_candidate));
   });
   while (!group.mail().empty()) {
     group.deliver_one();

@@ -173,9 +173,9 @@ BOOST_AUTO_TEST_CASE(once_a_follower_learns_that_an_entry_is_committed_it_applie
   group.put(1, "k", "2");
   group.run(std::chrono::milliseconds{100});
   for (std::uint32_t node = 1; node <= 3; ++node) {
-    BOOST_TEST((group.replica(node).raft_node()->applied() == Index{3}));
-    BOOST_TEST(group.replica(node).raft_node()->checksum() ==
-               group.replica(1).raft_node()->checksum());
+    BOOST_TEST((group.replica(node).raft_store()->applied() == Index{3}));
+    BOOST_TEST(group.replica(node).raft_store()->checksum() ==
+               group.replica(1).raft_store()->checksum());
     const RequestId read = group.get(node, "k");
     group.settle();
     BOOST_TEST(group.is(read, Status::ok, "2"));
@@ -188,8 +188,8 @@ BOOST_AUTO_TEST_CASE(a_follower_applies_nothing_before_it_learns_that_it_is_comm
   group.put(1, "k", "v");
   group.settle();
   BOOST_TEST(group.terms(2) == "1 1");
-  BOOST_TEST((group.replica(1).raft_node()->applied() == Index{2}));
-  BOOST_TEST((group.replica(2).raft_node()->applied() < Index{2}));
+  BOOST_TEST((group.replica(1).raft_store()->applied() == Index{2}));
+  BOOST_TEST((group.replica(2).raft_store()->applied() < Index{2}));
 }
 
 BOOST_AUTO_TEST_CASE(commit_index_is_the_leaders_or_the_last_new_entry_and_never_falls) {
@@ -453,7 +453,7 @@ BOOST_AUTO_TEST_CASE(a_command_repeated_while_it_is_on_its_way_is_one_entry) {
 /// 2 has what 1 accepted. 3 gets it from 1's log, and 2 gives it back.
 BOOST_AUTO_TEST_CASE(what_was_taken_from_a_log_and_comes_back_is_answered_as_done) {
   RaftReplicaOptions options;
-  options.request_patience = std::chrono::minutes{1};
+  options.request_timeout = std::chrono::minutes{1};
   RaftGroup group{5, options};
   BOOST_REQUIRE(group.make_leader(1));
   group.run(std::chrono::milliseconds{200});

@@ -45,7 +45,7 @@ std::string listed(RaftGroup& group, std::uint32_t node) {
   std::string text;
   for (const Member& member : group.replica(node).members().members) {
     text += (text.empty() ? "" : " ") + std::to_string(member.node.value) + "=" +
-            std::string{name_of(member.standing)};
+            std::string{name_of(member.state)};
   }
   return text;
 }
@@ -161,10 +161,10 @@ BOOST_AUTO_TEST_CASE(who_missed_its_removal_is_told_when_it_wants_votes) {
   group.run(seconds{1});
   group.cut(3);
   BOOST_TEST(op.change(1, MemberVerb::remove, 3) == "ok ");
-  BOOST_TEST(group.replica(3).raft_node()->identity().may_vote());
+  BOOST_TEST(group.replica(3).raft_store()->identity().may_vote());
   group.heal();
   group.run(seconds{5});
-  BOOST_TEST(!group.replica(3).raft_node()->identity().may_vote());
+  BOOST_TEST(!group.replica(3).raft_store()->identity().may_vote());
 }
 
 BOOST_AUTO_TEST_CASE(leadership_goes_to_whom_it_is_transferred) {
@@ -299,8 +299,8 @@ BOOST_AUTO_TEST_CASE(nodes_added_again_on_empty_disks_elect_no_stale_leader) {
   for (const std::uint32_t node : {5U, 4U}) {
     group.start(node, {{1}, {2}, {3}});
     op.ask(2, MemberVerb::add, node);
-    BOOST_REQUIRE(
-        group.run_until([&] { return group.replica(node).raft_node()->identity().is_expected(); }));
+    BOOST_REQUIRE(group.run_until(
+        [&] { return group.replica(node).raft_store()->identity().is_expected(); }));
     group.cut(node);  // before it gets the log
     group.run(seconds{5});
     BOOST_REQUIRE(group.raft(node).log().last().value == 0U);
@@ -394,7 +394,7 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_however_many_were_removed_before) {
     group.start(node);
     BOOST_TEST_REQUIRE(op.change(1, MemberVerb::add, node) == "ok ");
     BOOST_TEST_REQUIRE(op.change(1, MemberVerb::remove, node) == "ok ");
-    group.introduce(node, 1);  // it connects once more before it is stopped
+    group.send_handshake(node, 1);  // it connects once more before it is stopped
     group.settle();
     group.crash(node);
   }

@@ -13,7 +13,7 @@ using std::chrono::seconds;
 bool change(RaftGroup& group, std::uint32_t leader, const Membership& next) {
   bool has_begun = false;
   group.step(leader, [&](RaftReplica& replica, Instant now, Effects& out) {
-    has_begun = replica.raft_node()->raft().change_membership(now, next, out).has_value();
+    has_begun = replica.raft_store()->raft().change_membership(now, next, out).has_value();
   });
   return has_begun;
 }

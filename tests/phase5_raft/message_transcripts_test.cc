@@ -78,7 +78,7 @@ std::unique_ptr<Replica> make(NodeId self, const std::vector<NodeId>& nodes,
                               const test::Cast::Settings&) {
   RaftReplicaOptions replica_options;
   replica_options.seed = self.value;
-  replica_options.note_level = Level::debug;
+  replica_options.log_level = Level::debug;
   return std::make_unique<RaftReplica>(self, nodes, replica_options);
 }
 

@@ -88,7 +88,7 @@ class Cluster : public RaftGroup {
   std::uint32_t other_than(std::uint32_t node, std::uint32_t by = 1) const {
     return (node - 1 + by) % size_ + 1;
   }
-  std::uint64_t checksum(std::uint32_t node) { return replica(node).raft_node()->checksum(); }
+  std::uint64_t checksum(std::uint32_t node) { return replica(node).raft_store()->checksum(); }
   std::uint32_t size() const { return size_; }
 
  private:

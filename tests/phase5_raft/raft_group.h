@@ -26,7 +26,7 @@ class RaftGroup : public test::ReplicaCluster {
       : ReplicaCluster(nodes, [this](NodeId node) { return make(node, voters_); },
                        {.ticks = test::Ticks::separate,
                         .early_sends_first = true,
-                        .introduction_of = introduction_of}),
+                        .handshake_of = handshake_of}),
         options_(options),
         voters_(ids()) {
     options_.disks.silent_at_start = {};  // what restarts is there at once
@@ -166,9 +166,9 @@ class RaftGroup : public test::ReplicaCluster {
     return bytes;
   }
   RaftReplica& replica(std::uint32_t node) { return replica_as<RaftReplica>(node); }
-  const Raft& raft(std::uint32_t node) { return replica(node).raft_node()->raft(); }
-  std::uint64_t disk(std::uint32_t node) { return replica(node).raft_node()->identity().disk(); }
-  bool speaks(std::uint32_t node) { return replica(node).raft_node()->identity().may_vote(); }
+  const Raft& raft(std::uint32_t node) { return replica(node).raft_store()->raft(); }
+  std::uint64_t disk(std::uint32_t node) { return replica(node).raft_store()->identity().disk(); }
+  bool speaks(std::uint32_t node) { return replica(node).raft_store()->identity().may_vote(); }
   /// The terms of its entries as a text: "1 1 2". Entries that are no longer in its log are
   /// missing.
   std::string terms(std::uint32_t node) {
@@ -193,8 +193,8 @@ class RaftGroup : public test::ReplicaCluster {
     options.seed = options_.seed * 1000 + node.value * 100 + ++boots_[node];
     return std::make_unique<RaftReplica>(node, founders, options);
   }
-  static Introduction introduction_of(const Replica& replica) {
-    return dynamic_cast<const Members&>(replica).members().introduction;
+  static Handshake handshake_of(const Replica& replica) {
+    return dynamic_cast<const Members&>(replica).members().handshake;
   }
 
   RaftReplicaOptions options_;

@@ -170,9 +170,9 @@ BOOST_AUTO_TEST_CASE(a_committed_entry_is_in_the_log_of_every_later_leader_and_a
   }
   group.run(seconds{2});
   for (std::uint32_t node = 1; node <= 5; ++node) {
-    BOOST_TEST((group.replica(node).raft_node()->applied() == group.raft(1).log().last()));
-    BOOST_TEST(group.replica(node).raft_node()->checksum() ==
-               group.replica(1).raft_node()->checksum());
+    BOOST_TEST((group.replica(node).raft_store()->applied() == group.raft(1).log().last()));
+    BOOST_TEST(group.replica(node).raft_store()->checksum() ==
+               group.replica(1).raft_store()->checksum());
   }
 }
 

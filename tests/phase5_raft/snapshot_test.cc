@@ -11,8 +11,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// 1 leads, and 3 has acknowledged so many pieces of an image of its state.
-void image_up_to(RaftGroup& group, std::uint64_t pieces) {
+/// 1 leads, and 3 has acknowledged so many chunks of a snapshot of its state.
+void send_snapshot_up_to(RaftGroup& group, std::uint64_t chunks) {
   BOOST_REQUIRE(group.make_leader(1));
   group.cut(3);
   for (int i = 0; i < 800; ++i) {
@@ -21,7 +21,7 @@ void image_up_to(RaftGroup& group, std::uint64_t pieces) {
   }
   group.heal();
   std::uint64_t wanted = 0;
-  for (int i = 0; i < 100'000 && wanted < pieces; ++i) {
+  for (int i = 0; i < 100'000 && wanted < chunks; ++i) {
     if (group.mail().empty()) {
       group.nudge(1);
       continue;
@@ -32,13 +32,13 @@ void image_up_to(RaftGroup& group, std::uint64_t pieces) {
     }
     group.deliver_one();
   }
-  BOOST_REQUIRE(wanted == pieces);
+  BOOST_REQUIRE(wanted == chunks);
 }
 
-RaftReplicaOptions one_piece_at_a_time() {
+RaftReplicaOptions one_chunk_at_a_time() {
   RaftReplicaOptions options;
   options.log_bytes_kept = 1024;
-  options.image_pieces_in_flight_max = 1;
+  options.snapshot_chunks_in_flight_max = 1;
   return options;
 }
 
@@ -50,7 +50,7 @@ RaftReplicaOptions small_log_limits() {
   options.log_bytes_worth = 2 * long_value_bytes;
   options.log_bytes_kept = 16 * long_value_bytes;
   options.commit_lag_bytes_max = 64 * long_value_bytes;
-  options.image_log_bytes_max = 256 * long_value_bytes;
+  options.transfer_log_bytes_max = 256 * long_value_bytes;
   return options;
 }
 
@@ -65,7 +65,7 @@ void write_long_values(RaftGroup& group, std::uint32_t node, int count) {
 
 BOOST_AUTO_TEST_SUITE(phase5_snapshot)
 
-BOOST_AUTO_TEST_CASE(a_follower_whose_next_entry_is_gone_gets_the_state_in_pieces) {
+BOOST_AUTO_TEST_CASE(a_follower_whose_next_entry_is_gone_gets_the_state_in_chunks) {
   RaftReplicaOptions options;
   options.log_bytes_kept = 1024;
   RaftGroup group{3, options};
@@ -79,13 +79,15 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_next_entry_is_gone_gets_the_state_in_piece
   group.heal();
   group.run(seconds{2});
   BOOST_TEST((group.raft(3).commit() == group.raft(1).commit()));
-  BOOST_TEST(group.replica(3).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
+  BOOST_TEST(group.replica(3).raft_store()->checksum() ==
+             group.replica(1).raft_store()->checksum());
   const RequestId read = group.get(3, "k7");
   group.settle();
   BOOST_TEST(group.is(read, Status::ok, std::string(2000, 'v')));
   group.restart(3);
   group.run(seconds{1});
-  BOOST_TEST(group.replica(3).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
+  BOOST_TEST(group.replica(3).raft_store()->checksum() ==
+             group.replica(1).raft_store()->checksum());
 }
 
 BOOST_AUTO_TEST_CASE(a_follower_whose_state_is_in_doubt_sends_no_snapshot_after_its_election) {
@@ -94,7 +96,7 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_state_is_in_doubt_sends_no_snapshot_after_
   RaftGroup group{3, options};
   const auto give_verdict = [&group](std::uint32_t node, DataVerdict verdict) {
     group.step(node, [verdict](RaftReplica& replica, Instant now, Effects& out) {
-      replica.see_verdict(now, verdict, out);
+      replica.on_verdict(now, verdict, out);
     });
   };
   const auto has_begun_a_snapshot = [&group] {
@@ -126,9 +128,9 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_state_is_in_doubt_sends_no_snapshot_after_
   BOOST_TEST((group.raft(3).commit() == group.raft(2).log().last()));
 }
 
-BOOST_AUTO_TEST_CASE(a_follower_that_restarts_goes_on_with_the_piece_it_wanted) {
-  RaftGroup group{3, one_piece_at_a_time()};
-  image_up_to(group, 3);
+BOOST_AUTO_TEST_CASE(a_follower_that_restarts_goes_on_with_the_chunk_it_wanted) {
+  RaftGroup group{3, one_chunk_at_a_time()};
+  send_snapshot_up_to(group, 3);
   group.restart(3);
   group.notes().clear();
   group.run(seconds{2});
@@ -138,21 +140,22 @@ BOOST_AUTO_TEST_CASE(a_follower_that_restarts_goes_on_with_the_piece_it_wanted) 
   }
 }
 
-BOOST_AUTO_TEST_CASE(no_snapshot_is_taken_in_the_middle_of_an_image_after_a_restart_either) {
-  RaftGroup group{3, one_piece_at_a_time()};
-  image_up_to(group, 3);
+BOOST_AUTO_TEST_CASE(
+    no_local_snapshot_is_taken_in_the_middle_of_a_transfer_after_a_restart_either) {
+  RaftGroup group{3, one_chunk_at_a_time()};
+  send_snapshot_up_to(group, 3);
   BOOST_TEST(!group.snapshot(3));
   group.restart(3);
   BOOST_TEST(!group.snapshot(3));
 }
 
-BOOST_AUTO_TEST_CASE(a_late_piece_of_an_image_is_no_record_after_a_snapshot) {
-  RaftGroup group{3, one_piece_at_a_time()};
-  image_up_to(group, 3);
+BOOST_AUTO_TEST_CASE(a_late_chunk_of_the_leaders_snapshot_is_no_record_after_a_local_snapshot) {
+  RaftGroup group{3, one_chunk_at_a_time()};
+  send_snapshot_up_to(group, 3);
   const auto late = group.take_mail<InstallSnapshot>(1, 3);
   BOOST_REQUIRE((late && late->number == 3U));
   group.cut(3);
-  group.run(seconds{6});  // the image is given up
+  group.run(seconds{6});  // the snapshot is given up
   BOOST_REQUIRE(group.snapshot(3));
   group.heal();
   group.post(1, 3, *late);
@@ -173,19 +176,20 @@ BOOST_AUTO_TEST_CASE(a_replica_is_where_it_was_after_its_own_snapshot) {
   group.cut(3);
   group.put(1, "open", "v");  // in the log, not committed
   group.settle();
-  const std::uint64_t checksum = group.replica(1).raft_node()->checksum();
+  const std::uint64_t checksum = group.replica(1).raft_store()->checksum();
   BOOST_REQUIRE(group.snapshot(1));
   group.restart(1);
-  BOOST_TEST(group.replica(1).raft_node()->checksum() == checksum);
+  BOOST_TEST(group.replica(1).raft_store()->checksum() == checksum);
   BOOST_TEST((group.raft(1).log().last() == Index{52}));
   BOOST_TEST((group.raft(1).term() == Term{1}));
   group.heal();
   BOOST_TEST(group.elect() != 0U);
   group.run(seconds{1});
-  BOOST_TEST(group.replica(2).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
+  BOOST_TEST(group.replica(2).raft_store()->checksum() ==
+             group.replica(1).raft_store()->checksum());
 }
 
-BOOST_AUTO_TEST_CASE(what_an_image_stands_for_is_not_waited_for_though_the_log_is_kept) {
+BOOST_AUTO_TEST_CASE(what_a_sent_snapshot_stands_for_is_not_waited_for_though_the_log_is_kept) {
   RaftGroup group{3};
   BOOST_REQUIRE(group.make_leader(1));
   group.cut(2, 1);
@@ -197,18 +201,18 @@ BOOST_AUTO_TEST_CASE(what_an_image_stands_for_is_not_waited_for_though_the_log_i
   group.post(2, 1, AppendEntries{.term = {2}, .previous = {2}, .previous_term = {1}});
   StateMachine theirs;
   theirs.begin_snapshot();
-  InstallSnapshot piece{.term = {2},
-                        .snapshot = 1,
-                        .last_index = {2},
-                        .last_term = {1},
-                        .membership = group.raft(1).membership()};
-  for (piece.chunk = theirs.next_snapshot_piece(); !piece.chunk.empty();
-       piece.chunk = theirs.next_snapshot_piece()) {
-    group.post(2, 1, piece);
-    ++piece.number;
+  InstallSnapshot install{.term = {2},
+                          .snapshot = 1,
+                          .last_index = {2},
+                          .last_term = {1},
+                          .membership = group.raft(1).membership()};
+  for (install.chunk = theirs.next_snapshot_piece(); !install.chunk.empty();
+       install.chunk = theirs.next_snapshot_piece()) {
+    group.post(2, 1, install);
+    ++install.number;
   }
   group.heal();
-  for (std::uint64_t i = 0; i < piece.number + 1; ++i) {
+  for (std::uint64_t i = 0; i < install.number + 1; ++i) {
     group.deliver_one();
   }
   BOOST_TEST((group.raft(1).log().base() == Index{2}));
@@ -247,11 +251,11 @@ BOOST_AUTO_TEST_CASE(a_state_that_differs_from_the_leaders_is_noted_and_serves_n
   BOOST_TEST(group.is(read, Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_an_image_slowly) {
+BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_a_snapshot_slowly) {
   RaftReplicaOptions options;
   options.log_bytes_kept = options.log_bytes_worth = 64 * 1024;
   options.commit_lag_bytes_max = 256 * 1024;
-  options.image_log_bytes_max = 512 * 1024;
+  options.transfer_log_bytes_max = 512 * 1024;
   RaftGroup group{3, options};
   BOOST_REQUIRE(group.make_leader(1));
   group.crash(3);
@@ -272,7 +276,7 @@ BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_an_image_slowly) 
   BOOST_TEST(group.raft(1).log().bytes() < 700U * 1024);
 }
 
-BOOST_AUTO_TEST_CASE(writes_continue_after_an_image_for_which_much_log_was_kept) {
+BOOST_AUTO_TEST_CASE(writes_continue_after_a_snapshot_transfer_for_which_much_log_was_kept) {
   for (const bool is_taken : {false, true}) {
     RaftGroup group{3, small_log_limits()};
     BOOST_REQUIRE(group.make_leader(1));
@@ -295,23 +299,26 @@ BOOST_AUTO_TEST_CASE(writes_continue_after_an_image_for_which_much_log_was_kept)
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_leader_takes_its_snapshot_while_a_peer_takes_an_image) {
-  RaftGroup group{3, one_piece_at_a_time()};
-  image_up_to(group, 2);
+BOOST_AUTO_TEST_CASE(a_leader_writes_its_snapshot_while_it_sends_one_to_a_peer) {
+  RaftGroup group{3, one_chunk_at_a_time()};
+  send_snapshot_up_to(group, 2);
   BOOST_REQUIRE(group.raft(1).sending_snapshot());
   group.put(1, "k0", "changed since");
   BOOST_TEST(group.snapshot(1));
   BOOST_TEST(group.raft(1).sending_snapshot());
   group.run(seconds{2});
-  BOOST_TEST(group.replica(3).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
+  BOOST_TEST(group.replica(3).raft_store()->checksum() ==
+             group.replica(1).raft_store()->checksum());
   group.restart(1);
   group.run(seconds{2});
-  BOOST_TEST(group.replica(1).raft_node()->checksum() == group.replica(3).raft_node()->checksum());
+  BOOST_TEST(group.replica(1).raft_store()->checksum() ==
+             group.replica(3).raft_store()->checksum());
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_that_had_to_wait_for_an_image_goes_before_the_next_one) {
-  RaftGroup group{3, one_piece_at_a_time()};
-  image_up_to(group, 2);
+BOOST_AUTO_TEST_CASE(
+    a_local_snapshot_that_had_to_wait_for_a_transfer_goes_before_the_next_transfer) {
+  RaftGroup group{3, one_chunk_at_a_time()};
+  send_snapshot_up_to(group, 2);
   BOOST_TEST(!group.snapshot(3));
   auto next = group.take_mail<InstallSnapshot>(1, 3);
   BOOST_REQUIRE(next.has_value());
@@ -321,10 +328,12 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_had_to_wait_for_an_image_goes_before_the_ne
   group.settle();
   BOOST_TEST(group.snapshot(3));
   group.run(seconds{12});
-  BOOST_TEST(group.replica(3).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
+  BOOST_TEST(group.replica(3).raft_store()->checksum() ==
+             group.replica(1).raft_store()->checksum());
 }
 
-BOOST_AUTO_TEST_CASE(a_follower_whose_tail_is_too_long_for_a_snapshot_takes_the_next_image) {
+BOOST_AUTO_TEST_CASE(
+    a_follower_whose_tail_is_too_long_for_a_local_snapshot_takes_the_leaders_next_one) {
   constexpr std::size_t value_bytes = 8 * 1024;
   RaftReplicaOptions options;
   options.log_bytes_kept = 16 * value_bytes;
@@ -345,7 +354,7 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_tail_is_too_long_for_a_snapshot_takes_the_
   BOOST_REQUIRE(group.run_until([&] { return group.raft(3).receiving_snapshot(group.clock(3)); }));
   BOOST_TEST(!group.snapshot(3));
   group.cut(3);
-  group.run(seconds{6});  // the image is given up
+  group.run(seconds{6});  // the snapshot is given up
   group.heal();
   for (int i = 0; i < 30 && !group.snapshot(3); ++i) {
     group.run(seconds{1});
@@ -353,7 +362,8 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_tail_is_too_long_for_a_snapshot_takes_the_
   BOOST_TEST(group.raft(3).commit().value == group.raft(1).commit().value);
 }
 
-BOOST_AUTO_TEST_CASE(an_image_goes_on_while_its_bytes_arrive_though_the_election_timer_ran_out) {
+BOOST_AUTO_TEST_CASE(
+    a_snapshot_transfer_continues_while_its_bytes_arrive_though_the_election_timer_ran_out) {
   RaftReplicaOptions options;
   options.log_bytes_kept = 1024;
   RaftGroup group{3, options};

@@ -115,7 +115,7 @@ class Player {
       std::uint32_t to = 0;
       words >> to;
       group_->step(node, [to](RaftReplica& replica, Instant now, Effects& out) {
-        BOOST_TEST(replica.raft_node()->raft().transfer(now, {to}, out).has_value());
+        BOOST_TEST(replica.raft_store()->raft().transfer(now, {to}, out).has_value());
       });
     } else {
       BOOST_ERROR("no such command: " << verb);
@@ -134,7 +134,7 @@ class Player {
       }
     }
     group_->step(node, [&](RaftReplica& replica, Instant now, Effects& out) {
-      const Result<> begun = replica.raft_node()->raft().change_membership(now, next, out);
+      const Result<> begun = replica.raft_store()->raft().change_membership(now, next, out);
       shown_ += begun ? "" : "refused: " + begun.error().message + "\n";
     });
   }

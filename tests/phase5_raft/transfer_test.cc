@@ -13,7 +13,7 @@ BOOST_AUTO_TEST_CASE(leadership_goes_to_whom_it_is_handed_and_at_once) {
   BOOST_REQUIRE(group.make_leader(1));
   const RequestId before = group.put(1, "k", "1");
   group.step(1, [](RaftReplica& replica, Instant now, Effects& out) {
-    BOOST_TEST(replica.raft_node()->raft().transfer(now, {3}, out).has_value());
+    BOOST_TEST(replica.raft_store()->raft().transfer(now, {3}, out).has_value());
   });
   group.settle();  // no time passes
   BOOST_TEST(group.raft(3).leads());
@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(a_transfer_to_one_that_is_silent_is_given_up_and_the_leader
   BOOST_REQUIRE(group.make_leader(1));
   group.cut(3);
   group.step(1, [](RaftReplica& replica, Instant now, Effects& out) {
-    BOOST_TEST(replica.raft_node()->raft().transfer(now, {3}, out).has_value());
+    BOOST_TEST(replica.raft_store()->raft().transfer(now, {3}, out).has_value());
   });
   const RequestId waits = group.put(1, "k", "1");
   group.settle();
@@ -44,7 +44,7 @@ BOOST_AUTO_TEST_CASE(leadership_is_not_handed_to_one_that_is_not_heard_and_that_
   group.cut(3);
   group.run(2 * RaftReplicaOptions{}.election_timeout);
   group.step(1, [](RaftReplica& replica, Instant now, Effects& out) {
-    BOOST_TEST(error_text(replica.raft_node()->raft().transfer(now, {3}, out)) ==
+    BOOST_TEST(error_text(replica.raft_store()->raft().transfer(now, {3}, out)) ==
                "it has not answered lately, so it can't take over");
   });
   BOOST_TEST(group.raft(1).may_propose());
@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(leadership_goes_to_one_that_is_heard_though_another_has_as_
     group.cut(dead);
     group.run(2 * RaftReplicaOptions{}.election_timeout);
     group.step(1, [](RaftReplica& replica, Instant now, Effects& out) {
-      BOOST_TEST(replica.raft_node()->raft().transfer(now, {}, out).has_value());
+      BOOST_TEST(replica.raft_store()->raft().transfer(now, {}, out).has_value());
     });
     group.settle();
     BOOST_TEST(group.raft(5 - dead).leads());
@@ -70,7 +70,7 @@ BOOST_AUTO_TEST_CASE(after_a_transfer_in_vain_there_is_a_pause_and_then_another_
   const auto hand_over = [&] {
     std::string why;
     group.step(1, [&](RaftReplica& replica, Instant now, Effects& out) {
-      why = error_text(replica.raft_node()->raft().transfer(now, {}, out));
+      why = error_text(replica.raft_store()->raft().transfer(now, {}, out));
     });
     return why;
   };

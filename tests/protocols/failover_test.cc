@@ -23,7 +23,7 @@ constexpr Instant fault_at = Instant{} + std::chrono::seconds{2};
 constexpr std::uint64_t failover_seeds = 10;
 /// Less than half of the shortest election timeout.
 constexpr Duration quick = milliseconds{50};
-constexpr Duration timeout_least = milliseconds{125};
+constexpr Duration timeout_min = milliseconds{125};
 
 enum class Cluster : std::uint8_t { raft, paxos, paxos_apart, paxos_with_leases };
 constexpr std::array without_leases{Cluster::raft, Cluster::paxos, Cluster::paxos_apart};
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(it_is_as_quick_under_load_when_the_logs_differ) {
     for (std::uint64_t seed = 1; seed <= failover_seeds; ++seed) {
       const auto after = play(cluster, seed, "at 2s crash leader refusals=100%",
                               "operations=100000 think=0s..8ms");
-      BOOST_TEST((!after->leaders.empty() && after->took < timeout_least));
+      BOOST_TEST((!after->leaders.empty() && after->took < timeout_min));
     }
   }
 }
@@ -100,13 +100,13 @@ BOOST_AUTO_TEST_CASE(a_silent_leader_is_waited_for) {
   for (const Cluster cluster : without_leases) {
     const auto after = play(cluster, 1, "at 2s crash leader");
     BOOST_TEST(after->given_up == 0);
-    BOOST_TEST((after->took >= timeout_least));
+    BOOST_TEST((after->took >= timeout_min));
   }
 }
 
 BOOST_AUTO_TEST_CASE(a_lease_is_waited_out) {
   const auto after = play(Cluster::paxos_with_leases, 1, "at 2s crash leader refusals=100%");
-  BOOST_TEST((after->took >= timeout_least));
+  BOOST_TEST((after->took >= timeout_min));
 }
 
 BOOST_AUTO_TEST_CASE(a_living_leader_stays_if_only_a_minority_is_refused) {

@@ -58,8 +58,8 @@ BOOST_AUTO_TEST_CASE(a_callback_may_start_an_operation_or_wait_for_one) {
 
 BOOST_AUTO_TEST_CASE(a_blocked_callback_stops_only_other_callbacks_and_their_number_is_limited) {
   Node& node = open();
-  std::promise<void> go_on;
-  node.get("k", [wait = go_on.get_future().share()](const Reply&) { wait.wait(); });
+  std::promise<void> resume;
+  node.get("k", [wait = resume.get_future().share()](const Reply&) { wait.wait(); });
   BOOST_TEST((node.put("k", "v").status == Status::ok));
   const auto this_thread = std::this_thread::get_id();
   std::size_t started = 0;
@@ -75,7 +75,7 @@ BOOST_AUTO_TEST_CASE(a_blocked_callback_stops_only_other_callbacks_and_their_num
     });
   }
   BOOST_TEST(refusal == "too many callbacks wait");
-  go_on.set_value();
+  resume.set_value();
   destroy();
   BOOST_TEST(called == started);
 }

@@ -198,8 +198,8 @@ BOOST_AUTO_TEST_CASE(a_leader_hands_over_when_it_is_closed) {
       options.timeouts.election = std::chrono::milliseconds{number == 1 ? 1000 : 600'000};
       world.open(options);
     }
-    const auto writes_at = [&](std::size_t place) {
-      return kv::eventually([&] { return world.nodes[place]->put("k", "v").status == Status::ok; });
+    const auto writes_at = [&](std::size_t index) {
+      return kv::eventually([&] { return world.nodes[index]->put("k", "v").status == Status::ok; });
     };
     BOOST_REQUIRE(writes_at(1) && writes_at(2));
     world.nodes[0]->close();

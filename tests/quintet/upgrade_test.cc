@@ -238,7 +238,7 @@ BOOST_AUTO_TEST_CASE(a_new_cluster_has_the_level_of_its_founders_in_its_first_li
   in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t seed) {
     cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 1}};
     cluster.programs.founders = seed == 1 ? 1 : 3;
-    for (int i = 0; i < 30'000 && cluster.list(1).introduction.list.cluster == 0; ++i) {
+    for (int i = 0; i < 30'000 && cluster.list(1).handshake.list.cluster == 0; ++i) {
       cluster.pass(microseconds{100});
     }
     BOOST_TEST(cluster.list(1).feature_level == 2U);
@@ -322,7 +322,7 @@ BOOST_AUTO_TEST_CASE(after_the_raise_an_old_program_neither_starts_nor_joins) {
     cluster.pass(seconds{3});
     cluster.install({3}, 1);
     BOOST_TEST(cluster.list(3).is_too_old());
-    BOOST_TEST(cluster.list(3).introduction.disk == 0U);
+    BOOST_TEST(cluster.list(3).handshake.disk == 0U);
     BOOST_TEST(!cluster.takes_a_write(3));
     cluster.install({3}, 2);
     BOOST_TEST(cluster.all_take_writes());

@@ -118,12 +118,12 @@ class PatientService final : public Service {
     BOOST_REQUIRE(there);
   }
 
-  /// Answers the request at `place`, in the order of arrival, with its key. A program is executed.
-  void answer(std::size_t place) {
+  /// Answers the request at `index`, in the order of arrival, with its key. A program is executed.
+  void answer(std::size_t index) {
     std::pair<Command, Done> one;
     {
       const std::lock_guard lock{mutex_};
-      one = std::move(waiting_.at(place));
+      one = std::move(waiting_.at(index));
     }
     const bool is_program = one.first.verb == Verb::view || one.first.verb == Verb::update;
     one.second(is_program ? executed(one.first) : Reply{.value = one.first.key});

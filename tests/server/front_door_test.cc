@@ -120,8 +120,8 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_for_the_answers_that_are_owed) {
   datagrams.send("GET d");
   service.wait_for(3);
   std::thread stopping{[&] { world.door->stop(); }};
-  for (std::size_t place = 0; place < 3; ++place) {
-    service.answer(place);
+  for (std::size_t index = 0; index < 3; ++index) {
+    service.answer(index);
   }
   BOOST_TEST(client.receive_until_closed() == "VALUE a\nVALUE b\n");
   BOOST_TEST(datagrams.receive() == "VALUE d\n");
@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_for_the_answers_that_are_owed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_closes_quiet_connections_at_once) {
-  DoorWorld world{FrontDoorOptions{.threads = 2, .drain_patience = 1h}};
+  DoorWorld world{FrontDoorOptions{.threads = 2, .drain_timeout = 1h}};
   TcpTalk quiet{world.door->tcp()};
   TcpTalk half{world.door->tcp()};
   BOOST_TEST(quiet.ask("PING\n") == "OK\n");
@@ -177,7 +177,7 @@ BOOST_AUTO_TEST_CASE(a_stop_closes_a_connection_that_is_accepted_meanwhile) {
 
 BOOST_AUTO_TEST_CASE(a_stop_waits_no_longer_than_its_deadline) {
   PatientService service;
-  DoorWorld world{&service, FrontDoorOptions{.drain_patience = 20ms}};
+  DoorWorld world{&service, FrontDoorOptions{.drain_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\n");
   service.wait_for(1);
@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_no_longer_than_its_deadline) {
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_does_not_read_cannot_hold_up_a_stop) {
-  DoorWorld world{FrontDoorOptions{.drain_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.drain_timeout = 20ms}};
   TcpTalk client{world.door->tcp(), 4096};
   BOOST_TEST(client.ask("PUT k " + std::string(1'000'000, 'v') + "\n") == "OK\n");
   std::string requests;

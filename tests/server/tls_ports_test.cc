@@ -164,7 +164,7 @@ BOOST_AUTO_TEST_CASE(a_handshake_that_never_comes_has_a_deadline) {
   host::Certificates certificates;
   certificates.authority("ours");
   FrontDoorOptions options = World::options(certificates.signed_by("ours", "server"));
-  options.request_patience = std::chrono::milliseconds{20};
+  options.request_timeout = std::chrono::milliseconds{20};
   DoorWorld world{options};
   BOOST_TEST(TcpTalk{world.door->resp()}.receive_until_closed() == "");
 }

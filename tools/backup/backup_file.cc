@@ -15,23 +15,23 @@
 namespace kv::backup {
 namespace {
 
-Result<> append_pieces(const FrozenStore& store, wire::BackupWriter& writer, NewFile& file) {
+Result<> append_chunks(const FrozenStore& store, wire::BackupWriter& writer, NewFile& file) {
   for (std::uint64_t number = 1;; ++number) {
     const Result<Bytes> reply = store.take(number);
     if (!reply) {
       return reply.error();
     }
-    const std::optional<BackupPiece> piece = backup_piece_of(*reply);
-    if (!piece || piece->moment != store.head.moment ||
-        piece->entries.size() > wire::backup_body_bytes_max) {
+    const std::optional<BackupChunk> chunk = backup_chunk_of(*reply);
+    if (!chunk || chunk->moment != store.head.moment ||
+        chunk->entries.size() > wire::backup_body_bytes_max) {
       return Error{"the replica sent a chunk that does not belong to this backup"};
     }
-    if (!piece->entries.empty()) {
-      if (Result<> written = file.append(writer.piece(piece->entries)); !written) {
+    if (!chunk->entries.empty()) {
+      if (Result<> written = file.append(writer.chunk(chunk->entries)); !written) {
         return written;
       }
     }
-    if (piece->is_last) {
+    if (chunk->is_last) {
       return {};
     }
   }
@@ -42,13 +42,13 @@ Result<> append_pieces(const FrozenStore& store, wire::BackupWriter& writer, New
 Result<wire::BackupSummary> write_backup(const FrozenStore& store, NewFile& file) {
   wire::BackupWriter writer;
   Result<> written = file.append(writer.head(store.head));
-  written = written ? append_pieces(store, writer, file) : written;
+  written = written ? append_chunks(store, writer, file) : written;
   written = written ? file.append(writer.end()) : written;
   if (!written) {
     return written.error();
   }
   Result<wire::BackupSummary> summary =
-      wire::read_backup(std::bind_front(&NewFile::read, &file), [](ByteView /*piece*/) {});
+      wire::read_backup(std::bind_front(&NewFile::read, &file), [](ByteView /*chunk*/) {});
   if (!summary) {
     return Error{"the new file " + summary.error().message, summary.error().code};
   }
@@ -58,7 +58,7 @@ Result<wire::BackupSummary> write_backup(const FrozenStore& store, NewFile& file
   return summary;
 }
 
-Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPiece& on_piece) {
+Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnChunk& on_chunk) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error) && !error) {
     return Error{path + " is not a regular file"};  // a pipe can't be read twice, and may block
@@ -75,7 +75,7 @@ Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPi
     }
     return bytes;
   };
-  Result<wire::BackupSummary> summary = wire::read_backup(read, on_piece);
+  Result<wire::BackupSummary> summary = wire::read_backup(read, on_chunk);
   if (!summary) {
     return Error{path + " " + summary.error().message, summary.error().code};
   }

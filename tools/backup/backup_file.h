@@ -1,4 +1,4 @@
-// Writes a frozen store into a backup file, and reads such a file. Both hold one piece at a time.
+// Writes a frozen store into a backup file, and reads such a file. Both hold one chunk at a time.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct FrozenStore {
 Result<wire::BackupSummary> write_backup(const FrozenStore& store, NewFile& file);
 
 /// As wire::read_backup(). An error names the file.
-Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPiece& on_piece);
+Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnChunk& on_chunk);
 
 /// `2031-05-17 08:30:00.250 UTC`.
 std::string utc_text(std::uint64_t time_ms);

@@ -122,7 +122,7 @@ std::string report_of(const backup::Founder& founder, const wire::BackupHead& he
 }
 
 Result<> restore(const Settings& settings) {
-  const auto summary = backup::read_backup_file(settings.file, [](ByteView /*piece*/) {});
+  const auto summary = backup::read_backup_file(settings.file, [](ByteView /*chunk*/) {});
   if (!summary) {
     return summary.error();
   }

@@ -15,7 +15,7 @@
 #include "common/storage/snapshot_files.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "phase4_paxos/replica/paxos_replica.h"
-#include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/replica/raft_store.h"
 #include "server/replica/backup/restored_directory.h"
 #include "server/replica/operator/founding.h"
 #include "server/replica/replica_flags.h"
@@ -87,13 +87,13 @@ std::error_code remove_restored(host::Disk& disk, const std::string& directory) 
 }
 
 void write_first_snapshot(std::uint32_t phase, const RestoredState& state,
-                          const OnPiece& on_piece) {
+                          const OnChunk& on_chunk) {
   if (phase == 3) {
-    two_phase::TwoPhaseReplica::write_first_snapshot(state, on_piece);
+    two_phase::TwoPhaseReplica::write_first_snapshot(state, on_chunk);
   } else if (phase == 4) {
-    paxos::PaxosReplica::write_first_snapshot(state, on_piece);
+    paxos::PaxosReplica::write_first_snapshot(state, on_chunk);
   } else {
-    raft::RaftNode::write_first_snapshot(state, on_piece);
+    raft::RaftStore::write_first_snapshot(state, on_chunk);
   }
 }
 
@@ -104,12 +104,12 @@ Result<> write_snapshot(storage::SnapshotFiles& files, const std::string& path,
                             .feature_level = backup.head.feature_level,
                             .revision = founder.revision,
                             .entries = backup.head.moment.entries,
-                            .read_backup = [&](const OnPiece& on_piece) {
-                              read_again = read_backup_file(path, on_piece);
+                            .read_backup = [&](const OnChunk& on_chunk) {
+                              read_again = read_backup_file(path, on_chunk);
                             }};
   std::error_code error = files.begin(first_record);
   write_first_snapshot(founder.phase, state,
-                       [&](ByteView piece) { error = error ? error : files.add(piece); });
+                       [&](ByteView chunk) { error = error ? error : files.add(chunk); });
   if (!read_again) {
     return read_again.error();
   }

@@ -99,7 +99,7 @@ class BackupCaller {
   bool was_asked_ = false;
 };
 
-Result<Bytes> take_piece(BackupCaller& caller, const BackupStep& step, Duration timeout) {
+Result<Bytes> take_chunk(BackupCaller& caller, const BackupStep& step, Duration timeout) {
   const Instant deadline = host::run_now() + timeout;
   for (Duration left = timeout; left > Duration{}; left = deadline - host::run_now()) {
     if (std::optional<rpc::BackupAnswer> answer = caller.call(step, left)) {
@@ -115,7 +115,7 @@ Result<Bytes> take_piece(BackupCaller& caller, const BackupStep& step, Duration 
 
 Result<FrozenStore> frozen_store_of(const std::shared_ptr<BackupCaller>& caller, std::uint64_t id,
                                     const rpc::BackupAnswer& answer, Duration timeout) {
-  const std::optional<BackupPiece> first = backup_piece_of(answer.reply.value);
+  const std::optional<BackupChunk> first = backup_chunk_of(answer.reply.value);
   if (!first) {
     return Error{"the replica's answer is malformed"};
   }
@@ -125,7 +125,7 @@ Result<FrozenStore> frozen_store_of(const std::shared_ptr<BackupCaller>& caller,
                               .feature_level = answer.feature_level,
                               .moment = first->moment},
                      .take = [caller, id, timeout](std::uint64_t number) {
-                       return take_piece(*caller, {.id = id, .number = number}, timeout);
+                       return take_chunk(*caller, {.id = id, .number = number}, timeout);
                      }};
 }
 

@@ -1,4 +1,4 @@
-// Freezes the store of a running replica, and takes its pieces over RPC.
+// Freezes the store of a running replica, and takes its chunks over RPC.
 #pragma once
 
 #include "common/core/result.h"
@@ -8,7 +8,7 @@
 
 namespace kv::backup {
 
-/// Asks the servers of `options` in turn, until one has frozen its store. All pieces then come from
+/// Asks the servers of `options` in turn, until one has frozen its store. All chunks then come from
 /// that one. It tries for `timeout`, and as long for each chunk.
 Result<FrozenStore> freeze_running(const rpc::RpcClient::Options& options, Duration timeout);
 

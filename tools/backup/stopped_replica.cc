@@ -46,7 +46,7 @@ struct Owner {
 struct Recovered {
   std::function<void(const Command&, Reply&)> read;  // owns the replica
   std::optional<std::size_t> undecided;              // nothing: the store is not whole
-  DiskStanding standing = DiskStanding::member;
+  DiskMemberState state = DiskMemberState::member;
   MemberList members;
   FeatureLevel feature_level = first_feature_level;
 };
@@ -116,7 +116,7 @@ Result<> recover_from(host::Disk& disk, const std::string& directory, Replica& r
     return found;
   }
   const auto from = snapshots.restore(
-      [&replica](ByteView piece) { replica.restore(piece); },
+      [&replica](ByteView chunk) { replica.restore(chunk); },
       [&remarks](const std::string& why) { remarks.push_back(why + ". Older files replace it"); });
   if (!from) {
     return from.error();
@@ -140,7 +140,7 @@ Result<Recovered> recover_two_phase(const Owner& owner, const Recover& recover) 
   return Recovered{
       .read = [replica](const Command& step, Reply& reply) { replica->read_stopped(step, reply); },
       .undecided = replica->apply_undecided(),
-      .standing = replica->identity().standing(),
+      .state = replica->identity().state(),
       .members = replica->members(),
       .feature_level = std::max(replica->feature_level(), replica->changes().now().feature_level)};
 }
@@ -161,7 +161,7 @@ Result<Recovered> recover_paxos(const Owner& owner, const Recover& recover) {
       .read = [replica](const Command& step,
                         Reply& reply) { replica->recovered_learner().read_stopped(step, reply); },
       .undecided = learner.apply_undecided(),
-      .standing = replica->disk().identity().standing(),
+      .state = replica->disk().identity().state(),
       .members = replica->members(),
       .feature_level = learner.feature_level()};
 }
@@ -172,12 +172,12 @@ Result<Recovered> recover_raft(const Owner& owner, const Recover& recover) {
   if (const Result<> recovered = recover(*replica); !recovered) {
     return recovered.error();
   }
-  raft::RaftNode& node = *replica->raft_node();
+  raft::RaftStore& node = *replica->raft_store();
   return Recovered{
       .read = [replica](const Command& step,
-                        Reply& reply) { replica->raft_node()->read_stopped(step, reply); },
+                        Reply& reply) { replica->raft_store()->read_stopped(step, reply); },
       .undecided = node.apply_undecided(),
-      .standing = node.identity().standing(),
+      .state = node.identity().state(),
       .members = replica->members(),
       .feature_level = std::max(replica->feature_level(), node.raft().membership().feature_level)};
 }
@@ -196,9 +196,9 @@ std::vector<std::string> remarks_on(const Owner& owner, const Recovered& replica
                                   undecided, undecided == 1 ? one : many));
   }
   const auto stays = [&owner](const Member& member) {
-    return member.node == owner.node && member.standing != MemberStanding::leaving;
+    return member.node == owner.node && member.state != MemberState::leaving;
   };
-  if (replica.standing == DiskStanding::waiting ||
+  if (replica.state == DiskMemberState::waiting ||
       std::ranges::none_of(replica.members.members, stays)) {
     remarks.emplace_back("This disk was no member when it stopped, so its store may be old");
   }
@@ -234,8 +234,8 @@ Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& 
   if (!frozen) {
     return frozen.error();
   }
-  const BackupMoment moment = backup_piece_of(*frozen).value_or(BackupPiece{}).moment;
-  const bool is_member = replica.standing == DiskStanding::member;
+  const BackupMoment moment = backup_chunk_of(*frozen).value_or(BackupChunk{}).moment;
+  const bool is_member = replica.state == DiskMemberState::member;
   if (!replica.undecided || (!is_member && moment.entries == 0)) {
     return Error{directory +
                  " never got the cluster's store: take the backup from another replica"};

@@ -53,19 +53,19 @@ bool send_whole(int socket, ByteView bytes) {
 }
 
 /// The next bytes. Empty when the time is up or the connection has ended.
-ByteView receive_some(int socket, std::array<char, 4096>& room) {
-  const ssize_t got = recv(socket, room.data(), room.size(), 0);
-  return {room.data(), got > 0 ? static_cast<std::size_t>(got) : 0};
+ByteView receive_some(int socket, std::array<char, 4096>& buffer) {
+  const ssize_t got = recv(socket, buffer.data(), buffer.size(), 0);
+  return {buffer.data(), got > 0 ? static_cast<std::size_t>(got) : 0};
 }
 
 bool line_writes(int socket) {
   Bytes answer;
-  std::array<char, 4096> room;
+  std::array<char, 4096> buffer;
   if (!send_whole(socket, "PUT first-write done\n")) {
     return false;
   }
   while (answer.find('\n') == Bytes::npos) {
-    const ByteView some = receive_some(socket, room);
+    const ByteView some = receive_some(socket, buffer);
     if (some.empty()) {
       return false;
     }
@@ -78,13 +78,13 @@ bool etcd_writes(int socket) {
   EtcdCalls calls{"127.0.0.1"};
   calls.put("first-write", "done");
   std::vector<EtcdCalls::Answer> answers;
-  std::array<char, 4096> room;
+  std::array<char, 4096> buffer;
   while (answers.empty()) {
     if (!send_whole(socket, calls.output())) {
       return false;
     }
     calls.output().clear();
-    const ByteView some = receive_some(socket, room);
+    const ByteView some = receive_some(socket, buffer);
     if (some.empty() || !calls.receive(some, answers)) {
       return false;
     }

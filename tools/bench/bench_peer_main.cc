@@ -82,7 +82,7 @@ class PeerLoad final : public Driver {
   std::uint32_t fill_depth() const override { return 1; }
   void abandon() override { give_up("the servers have stopped answering"); }
   void on_tick(Moment now) override {
-    if (now - answered_at_ > plan().patience) {
+    if (now - answered_at_ > plan().timeout) {
       abandon();
     }
   }
@@ -190,7 +190,7 @@ Outcome play(const PeerPlan& plan) {
 
 int main(int argc, char** argv) {
   PeerPlan plan;
-  plan.patience = std::chrono::seconds{10};  // without any answer
+  plan.timeout = std::chrono::seconds{10};  // without any answer
   std::uint32_t seconds = 5;
   kv::host::Flags flags{"bench_peer", "Puts load on what `make bench` compares replicas with."};
   flags.add_positional("ADDRESSES", plan.target.endpoints, "the members' client addresses");

@@ -55,7 +55,7 @@ class StoreReplica final : public Replica {
  public:
   explicit StoreReplica(Watch& watch) : watch_(watch) {}
 
-  void restore(ByteView piece) override { check(store_.restore_piece(piece)); }
+  void restore(ByteView chunk) override { check(store_.restore_chunk(chunk)); }
   void recover(ByteView record) override {
     const auto command = wire::decode<Command>(record);
     check(command.has_value());
@@ -83,15 +83,15 @@ class StoreReplica final : public Replica {
   }
   Bytes next_snapshot_piece() override {
     const auto start = Clock::now();
-    Bytes piece;
-    while (piece.empty() && store_.next_snapshot_piece(piece, snapshot_piece_bytes_max)) {
+    Bytes chunk;
+    while (chunk.empty() && store_.next_snapshot_piece(chunk, snapshot_chunk_bytes_max)) {
     }
     watch_.step(start);
-    if (piece.empty()) {
+    if (chunk.empty()) {
       watch_.snapshot_open = false;
       ++watch_.snapshots;
     }
-    return piece;
+    return chunk;
   }
   void check_invariants() const override {}
 
@@ -133,14 +133,14 @@ class Bench {
   void put(std::uint64_t count, const std::function<std::uint64_t()>& key) {
     Command command{.verb = Verb::put, .value = Bytes(value_bytes, 'v')};
     for (std::uint64_t i = 0; i < count; ++i) {
-      room_.acquire();
+      free_slots_.acquire();
       command.key = "key" + std::to_string(key());
       submit(command);
     }
     for (std::ptrdiff_t i = 0; i < in_flight; ++i) {
-      room_.acquire();
+      free_slots_.acquire();
     }
-    room_.release(in_flight);
+    free_slots_.release(in_flight);
   }
 
   const Watch& watch() const { return watch_; }
@@ -155,7 +155,7 @@ class Bench {
       double& longest =
           open || watch_.snapshot_open ? waits_.longest_ms : waits_.longest_otherwise_ms;
       longest = std::max(longest, ms_since(start));
-      room_.release();
+      free_slots_.release();
     });
   }
 
@@ -166,7 +166,7 @@ class Bench {
   std::unique_ptr<host::Log> log_;
   Watch watch_;
   Waits waits_;
-  std::counting_semaphore<> room_{in_flight};
+  std::counting_semaphore<> free_slots_{in_flight};
   std::unique_ptr<host::PeerTransport> transport_;
   std::unique_ptr<host::ReplicaHost> host_;
 };

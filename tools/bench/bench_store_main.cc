@@ -103,19 +103,19 @@ void run(std::uint64_t items, std::size_t value_bytes) {
     found += key.size();
   });
   store.begin_snapshot();
-  Bytes piece;
-  std::size_t memory_bytes_most = 0;
-  std::uint64_t pieces = 0;
+  Bytes chunk;
+  std::size_t memory_bytes_max = 0;
+  std::uint64_t chunks = 0;
   measure("put while a snapshot is open", items, [&](std::uint64_t i) {
     write_key(key, random.below(items));
     store.put(key, value);
-    if (i % 16 == 0 && store.next_snapshot_piece(piece, 256 * 1024)) {
-      ++pieces;
-      memory_bytes_most = std::max(memory_bytes_most, store.memory_bytes());
+    if (i % 16 == 0 && store.next_snapshot_piece(chunk, 256 * 1024)) {
+      ++chunks;
+      memory_bytes_max = std::max(memory_bytes_max, store.memory_bytes());
     }
   });
   std::printf("%-28s %8llu pieces, %.1f bytes an item at most\n", "snapshot",
-              static_cast<unsigned long long>(pieces), per_item(memory_bytes_most));
+              static_cast<unsigned long long>(chunks), per_item(memory_bytes_max));
   measure("erase", items, [&](std::uint64_t i) {
     write_key(key, i);
     store.erase(key);

@@ -213,11 +213,13 @@ void EtcdCalls::append_headers(Stream stream, std::string_view path) {
 void EtcdCalls::send_held() {
   for (Held& held : held_) {
     while (held.sent < held.data.size()) {
-      const std::int64_t room = std::min({window_, stream_window_ + held.credit, data_bytes_max});
-      if (room <= 0) {
+      const std::int64_t sendable_bytes =
+          std::min({window_, stream_window_ + held.credit, data_bytes_max});
+      if (sendable_bytes <= 0) {
         break;
       }
-      const ByteView part = ByteView{held.data}.substr(held.sent, static_cast<std::size_t>(room));
+      const ByteView part =
+          ByteView{held.data}.substr(held.sent, static_cast<std::size_t>(sendable_bytes));
       held.sent += part.size();
       held.credit -= std::ssize(part);
       window_ -= std::ssize(part);

@@ -153,8 +153,8 @@ void Cluster::start() {
       .add("base_port", plan().base_port)
       .add("links", proxy_ ? "proxy" : "direct")
       .add("seed", options_.seed);
-  note(Level::info, (plan().is_etcd ? started.add("engine", "etcd") : started).text());
-  start_timeout_.arm(options_.start_patience);
+  log_event(Level::info, (plan().is_etcd ? started.add("engine", "etcd") : started).text());
+  start_timeout_.arm(options_.start_timeout);
   for (const NodeId node : members()) {
     if (const Result<> launched = started_ ? Result<>{} : launch(node); !launched) {
       fail({.why = text_of(node) + " did not start: " + launched.error().message});
@@ -203,7 +203,7 @@ void Cluster::on_ready(NodeId node) {
       proxy_->set_target(node, found->front());
     }
   }
-  note_ready(node);
+  log_ready(node);
   here.up_once = true;
   if (events_.up) {
     events_.up(node);
@@ -213,14 +213,14 @@ void Cluster::on_ready(NodeId node) {
       std::ranges::all_of(seats_, [](const auto& each) { return each->up_once || !each->member; });
   if (!started_ && all) {
     started_ = founded_ = true;
-    note_members();
+    write_members_file();
     start_timeout_.disarm();
-    roll_call_.begin(members(), options_.serve_patience,
+    roll_call_.begin(members(), options_.serve_timeout,
                      [this](const std::vector<NodeId>& silent) { on_roll_called(silent); });
   }
 }
 
-void Cluster::note_ready(NodeId node) {
+void Cluster::log_ready(NodeId node) {
   Seat& here = seat_of(node);
   wire::LogFields fields;
   fields.add("event", "replica_ready").add("on", node.value).add("pid", here.process->pid());
@@ -229,10 +229,10 @@ void Cluster::note_ready(NodeId node) {
   } else if (here.has_lost_disk) {
     fields.add("disk", "lost");
   }
-  note(Level::info, fields.text());
+  log_event(Level::info, fields.text());
 }
 
-void Cluster::note_end(NodeId node, const ReplicaProcess::End& end) {
+void Cluster::log_end(NodeId node, const ReplicaProcess::End& end) {
   const Seat& here = seat_of(node);
   wire::LogFields fields;
   fields.add("event", "replica_ended")
@@ -242,7 +242,7 @@ void Cluster::note_end(NodeId node, const ReplicaProcess::End& end) {
   if (stopping_ || here.when_left || here.start_when_down) {
     fields.add("for", stopping_ ? "stop" : here.when_left ? "removal" : "restart");
   }
-  note(end.was_asked ? Level::info : Level::error, fields.text());
+  log_event(end.was_asked ? Level::info : Level::error, fields.text());
 }
 
 /// The members of etcd use Unix sockets, and keep their targets.
@@ -254,15 +254,16 @@ void Cluster::close_ports_to(NodeId node) {
 
 void Cluster::on_roll_called(const std::vector<NodeId>& silent) {
   const std::vector<std::uint32_t> numbers = transformed(silent, &NodeId::value);
-  note(silent.empty() ? Level::info : Level::warn,
-       wire::LogFields{}.add("event", "cluster_ready").add("silent", joined(numbers, ",")).text());
+  log_event(
+      silent.empty() ? Level::info : Level::warn,
+      wire::LogFields{}.add("event", "cluster_ready").add("silent", joined(numbers, ",")).text());
   events_.ready(silent);
 }
 
 void Cluster::on_end(NodeId node, const ReplicaProcess::End& end) {
   Seat& here = seat_of(node);
   close_ports_to(node);
-  note_end(node, end);
+  log_end(node, end);
   if (stopping_) {
     settle(here, Error{"the cluster stops"});
     return check_stopped();
@@ -295,7 +296,7 @@ void Cluster::on_start_too_long() {
   for (const NodeId node : members()) {
     if (!seat_of(node).up_once) {
       const auto seconds =
-          std::chrono::duration_cast<std::chrono::seconds>(options_.start_patience).count();
+          std::chrono::duration_cast<std::chrono::seconds>(options_.start_timeout).count();
       return fail({.why = text_of(node) + " was not ready within " + std::to_string(seconds) +
                           " s; see " + log_file(plan(), node)});
     }
@@ -312,14 +313,14 @@ void Cluster::fail(Failure failure) {
   if (!started_) {
     started_ = true;
     start_timeout_.disarm();
-    note(Level::error,
-         wire::LogFields{}.add("event", "start_failed").add("why", failure.why).text());
+    log_event(Level::error,
+              wire::LogFields{}.add("event", "start_failed").add("why", failure.why).text());
     events_.failed(std::move(failure));
   }
 }
 
 void Cluster::stop(std::function<void()> stopped) {
-  note(Level::info, "event=cluster_stopping");
+  log_event(Level::info, "event=cluster_stopping");
   stopping_ = true;
   started_ = true;
   start_timeout_.disarm();
@@ -328,7 +329,7 @@ void Cluster::stop(std::function<void()> stopped) {
   for (const auto& each : seats_) {
     each->process->stop();
   }
-  stop_timeout_.arm(options_.stop_patience);
+  stop_timeout_.arm(options_.stop_timeout);
   check_stopped();
 }
 
@@ -350,7 +351,7 @@ void Cluster::check_stopped() {
   });
   if (all && stopped_) {
     stop_timeout_.disarm();
-    note(Level::info, "event=cluster_stopped");
+    log_event(Level::info, "event=cluster_stopped");
     std::exchange(stopped_, {})();
   }
 }
@@ -438,7 +439,7 @@ Result<> Cluster::recall_members() {
   return {};
 }
 
-void Cluster::note_members() const {
+void Cluster::write_members_file() const {
   std::ofstream file{members_file(plan())};
   file << "founders " << plan().replicas << "\n";
   for (const NodeId node : members()) {
@@ -465,7 +466,7 @@ void Cluster::seat(NodeId node, Done done) {
   here.member = true;
   here.joins = true;
   here.is_new = true;
-  note_members();
+  write_members_file();
   const std::string folder = data_folder(plan(), node);
   const Result<> cleared = set_aside(folder);  // leave() may have failed to rename it
   if (const Result<> made = cleared ? make_folder(folder) : cleared; !made) {
@@ -488,12 +489,12 @@ void Cluster::unseat(NodeId node, Done done) {
 void Cluster::leave(NodeId node) {
   Seat& here = seat_of(node);
   here.member = false;
-  note_members();
+  write_members_file();
   const Done done = std::exchange(here.when_left, {});
   done(set_aside(data_folder(plan(), node)));
 }
 
-void Cluster::note(Level level, std::string_view fields) {
+void Cluster::log_event(Level level, std::string_view fields) {
   log_.write(level, fields);
   log_.flush();  // it is rare, and people may be watching
 }

@@ -22,9 +22,9 @@ struct ClusterOptions {
   Plan plan;
   bool through_proxy = true;  // false: replicas connect directly, and links can't be cut
   std::uint64_t seed = 1;     // for the links' random faults
-  Duration start_patience = std::chrono::seconds{60};
-  Duration serve_patience = std::chrono::seconds{10};  // then it counts as ready anyway
-  Duration stop_patience = std::chrono::seconds{5};    // then the remaining ones are killed
+  Duration start_timeout = std::chrono::seconds{60};
+  Duration serve_timeout = std::chrono::seconds{10};  // then it counts as ready anyway
+  Duration stop_timeout = std::chrono::seconds{5};    // then the remaining ones are killed
 };
 
 /// Use it from its loop's thread.
@@ -84,7 +84,7 @@ class Cluster final : public FaultTarget {
   FaultProxy* links() const { return proxy_.get(); }
   FaultProxy* links() override { return proxy_.get(); }
 
-  void note(Level level, std::string_view fields) override;
+  void log_event(Level level, std::string_view fields) override;
 
  private:
   struct Seat {
@@ -106,8 +106,8 @@ class Cluster final : public FaultTarget {
   Result<> launch(NodeId node);
   void on_ready(NodeId node);
   void on_end(NodeId node, const ReplicaProcess::End& end);
-  void note_ready(NodeId node);
-  void note_end(NodeId node, const ReplicaProcess::End& end);
+  void log_ready(NodeId node);
+  void log_end(NodeId node, const ReplicaProcess::End& end);
   void close_ports_to(NodeId node);
   void on_start_too_long();
   void on_roll_called(const std::vector<NodeId>& silent);
@@ -117,7 +117,7 @@ class Cluster final : public FaultTarget {
   Seat& seat_of(NodeId node) { return *seats_.at(node.value - 1); }
   void add_seat();
   Result<> recall_members();
-  void note_members() const;
+  void write_members_file() const;
   Company company_of(NodeId node) const;
   void leave(NodeId node);
   std::uint16_t peer_port(NodeId from, NodeId to) const;

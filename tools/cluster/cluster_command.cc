@@ -212,7 +212,7 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.add("--seed", settings.seed, "for the links' random faults; node i gets the seed SEED+i");
   flags.topic("Starting");
   flags.add("--server", plan.program, "the server to run, if not the phase's own", "PROGRAM");
-  flags.add("--ready-within", settings.options.serve_patience,
+  flags.add("--ready-within", settings.options.serve_timeout,
             "after this time it prints the ready line, even if some replicas can't serve yet");
   flags.topic("Faults");
   bool* const through_proxy = &settings.options.through_proxy;
@@ -287,7 +287,7 @@ int Run::play(host::SignalWatch& signals) {
     narrator_.emplace(cluster_->plan());
   }
   // A task only runs while this object exists, but a signal may come later.
-  signals.tell([this, &signals, &loop = loop_] {
+  signals.set_wake([this, &signals, &loop = loop_] {
     loop.post([this, &signals] { on_signal(signals.take()); });
   });
   cluster_->start();
@@ -423,8 +423,8 @@ void Run::stop(std::function<void()> stopped) {
     script_->cancel();
   }
   cluster_->stop([this] {
-    for (const auto& tell : when_stopped_) {
-      tell();
+    for (const auto& callback : when_stopped_) {
+      callback();
     }
     loop_.post([this] { loop_.stop(); });  // one turn later, so that pending answers are sent
   });
@@ -487,7 +487,7 @@ int run(const Settings& settings) {
   if (!guard) {
     return fail(settings, guard.error().message);
   }
-  host::SignalWatch signals{settings.command(), settings.options.stop_patience};
+  host::SignalWatch signals{settings.command(), settings.options.stop_timeout};
   const std::string phase = plan.is_etcd ? "" : fmt::format("phase={} ", settings.phase);
   const auto log = host::Log::open(
       {.path = cluster::cluster_log_file(plan), .context = phase + "process=cluster"});

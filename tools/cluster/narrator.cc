@@ -63,7 +63,7 @@ NewLines new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
 
 /// A terminal or pipe that nobody reads must not keep the cluster from stopping. A pipe that polls
 /// as writable takes PIPE_BUF bytes at once.
-void print_if_there_is_room(std::string_view text) {
+void print_if_writable(std::string_view text) {
   while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find('\n') + 1);
     text.remove_prefix(line.size());
@@ -123,18 +123,18 @@ void Narrator::run() {
     }
     read_files();
     for (const logs::Scene& scene : is_last ? reader_.finish() : reader_.take(read_at_)) {
-      tell(scene);
+      print(scene);
       keep(steps_, steps_text_.of(scene));
     }
     keep_clients_lines(read_at_ + (is_last ? OwnClients::first_line_timeout : 0));
     if (!is_last) {
-      tell_warnings(read_at_ - logs::SceneReader::delay);
+      print_warnings(read_at_ - logs::SceneReader::delay);
     }
   }
-  tell_end();
+  print_end();
 }
 
-void Narrator::tell_end() {
+void Narrator::print_end() {
   std::string text = "\nThe run has ended.";
   text += size_or_zero(steps_.path) == 0 ? "\n" : " Its steps are in " + steps_.path + ".\n";
   if (size_or_zero(client_log_.path) > 0) {
@@ -143,7 +143,7 @@ void Narrator::tell_end() {
   if (missing_clients_ > missing_clients_named_max) {
     text += fmt::format("{} clients have logged elsewhere.\n", missing_clients_);
   }
-  print_if_there_is_room(host::fitted_for(STDOUT_FILENO, text));
+  print_if_writable(host::fitted_for(STDOUT_FILENO, text));
 }
 
 void Narrator::read_files() {
@@ -184,29 +184,29 @@ void Narrator::keep_clients_lines(logs::Micros until) {
   }
 }
 
-void Narrator::tell_warnings(logs::Micros until) {
+void Narrator::print_warnings(logs::Micros until) {
   for (; !warnings_.empty() && warnings_.front().at <= until; warnings_.pop_front()) {
     const Warning& warning = warnings_.front();
-    std::string sentence = reader_.faults().tell_warning(warning.node.value, warning.line);
+    std::string sentence = reader_.faults().describe_warning(warning.node.value, warning.line);
     if (!sentence.empty()) {
-      tell({.kind = logs::Scene::Kind::warning, .at = warning.at, .title = std::move(sentence)});
+      print({.kind = logs::Scene::Kind::warning, .at = warning.at, .title = std::move(sentence)});
     }
   }
 }
 
 /// An empty line stands around each scene with rows.
-void Narrator::tell(logs::Scene scene) {
+void Narrator::print(logs::Scene scene) {
   if (scene.kind == logs::Scene::Kind::warning) {
     scene.title = without_operators_advice(scene.title);
   }
   const bool has_rows = scene.has_rows();
   const bool needs_gap = std::exchange(last_had_rows_, has_rows) || has_rows;
-  print_if_there_is_room((needs_gap ? "\n" : "") +
-                         terminal_text(scene, host::window_columns(STDOUT_FILENO)));
+  print_if_writable((needs_gap ? "\n" : "") +
+                    terminal_text(scene, host::window_columns(STDOUT_FILENO)));
 }
 
 void Narrator::warn(std::string sentence) {
-  tell({.kind = logs::Scene::Kind::warning, .at = wall_micros(), .title = std::move(sentence)});
+  print({.kind = logs::Scene::Kind::warning, .at = wall_micros(), .title = std::move(sentence)});
 }
 
 void Narrator::open(Output& output) {
@@ -249,7 +249,7 @@ Result<> leave_server_text(const Plan& plan) {
   make_server_text(*lines, [&text](const std::string& line) { text += line; });
   Result<> written = logs::write_private_file(path, text);
   if (written) {
-    print_if_there_is_room(
+    print_if_writable(
         host::fitted_for(STDOUT_FILENO, "What its servers did is in " + path + ".\n"));
   }
   return written;

@@ -23,7 +23,7 @@
 namespace kv::cluster {
 
 /// It has a thread of its own, so it never delays the links between the replicas. It drops what
-/// finds no room at the terminal. Call it from one thread.
+/// the terminal has no buffer space for. Call it from one thread.
 class Narrator {
  public:
   static constexpr Duration poll_interval = std::chrono::milliseconds{100};
@@ -61,10 +61,10 @@ class Narrator {
   File& follow(const std::string& path);
   void run();
   void read_files();
-  void tell_warnings(logs::Micros until);
-  void tell(logs::Scene scene);
+  void print_warnings(logs::Micros until);
+  void print(logs::Scene scene);
   void keep_clients_lines(logs::Micros until);
-  void tell_end();
+  void print_end();
   void warn(std::string sentence);
   void open(Output& output);
   void keep(Output& output, const std::string& text);

@@ -41,7 +41,7 @@ Result<> Copier::run(std::optional<std::uint32_t> from, std::optional<std::uint3
   compare_clocks();
   name_what_is_no_key();
   if (source.is_replica()) {
-    report_.note(fmt::format(
+    report_.add_note(fmt::format(
         "the source is a replica, which last heard its master {} s before the copy began; it may "
         "lack the latest writes",
         source.number("master_last_io_seconds_ago")));
@@ -131,7 +131,7 @@ void Copier::compare_clocks() {
   const std::int64_t error_ms = route_.target.clock_error_ms() + route_.source.clock_error_ms();
   if (std::abs(ahead_ms) > expiry_tolerance_ms + error_ms) {
     route_.clock_shift_ms = ahead_ms;
-    report_.note(fmt::format(
+    report_.add_note(fmt::format(
         "the target's clock is {:.1f} s {} the source's; keys keep the time that they have left",
         static_cast<double>(std::abs(ahead_ms)) / 1000, ahead_ms > 0 ? "ahead of" : "behind"));
   }
@@ -143,11 +143,11 @@ void Copier::name_what_is_no_key() {
     report_.leave(fmt::format("the source's functions ({})", count));
   }
   if (const std::uint64_t count = info.number("number_of_cached_scripts"); count > 0) {
-    report_.note(fmt::format(
+    report_.add_note(fmt::format(
         "the source's cached scripts ({}) are not copied; clients load them again", count));
   }
   if (info.is_quintet()) {
-    report_.note("the keys' revisions are not copied");
+    report_.add_note("the keys' revisions are not copied");
   }
 }
 
@@ -179,16 +179,16 @@ Result<> Copier::copy_database(std::uint32_t from, std::uint32_t to) {
 
 Result<> Copier::copy_scanned(std::uint32_t database, RespAnswers& keys, bool has_database) {
   static_assert(key_bytes_max == 4096, "the message names it");
-  const OutcomeListener tell = [this, database](const Bytes& key, const Outcome& outcome) {
+  const OutcomeListener on_outcome = [this, database](const Bytes& key, const Outcome& outcome) {
     report_.count(database, key, outcome);
     on_key_();
   };
   std::vector<Bytes> names;
   for (RespAnswer& key : keys) {
     if (!has_database) {
-      tell(key.text, {Outcome::Kind::left, "the target has no database of that number"});
+      on_outcome(key.text, {Outcome::Kind::left, "the target has no database of that number"});
     } else if (std::cmp_greater(key.number, key_bytes_max)) {
-      tell(key.text, {Outcome::Kind::left, "the key is longer than 4096 bytes"});
+      on_outcome(key.text, {Outcome::Kind::left, "the key is longer than 4096 bytes"});
     } else {
       names.push_back(std::move(key.text));
     }
@@ -199,7 +199,7 @@ Result<> Copier::copy_scanned(std::uint32_t database, RespAnswers& keys, bool ha
   if (auto named = name_keys_with_flags(database, names); !named) {
     return named;
   }
-  if (auto copied = copy_page(route_, std::move(names), tell); !copied) {
+  if (auto copied = copy_page(route_, std::move(names), on_outcome); !copied) {
     return copied;
   }
   const Result<> current = recheck_source();

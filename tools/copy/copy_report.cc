@@ -12,8 +12,8 @@ void CopyReport::count(std::uint32_t database, ByteView key, const Outcome& outc
   if (outcome.kind != Outcome::Kind::left) {
     return;
   }
-  const bool has_room = left_keys_.size() < reasons_max || left_keys_.contains(outcome.why);
-  add_key(left_keys_[has_room ? outcome.why : "other reasons"], database, key);
+  const bool is_within_limit = left_keys_.size() < reasons_max || left_keys_.contains(outcome.why);
+  add_key(left_keys_[is_within_limit ? outcome.why : "other reasons"], database, key);
 }
 
 void CopyReport::leave_flags(std::uint32_t database, ByteView key) {
@@ -30,7 +30,7 @@ void CopyReport::leave(const std::string& what) {
   left_besides_ += "not copied: " + what + "\n";
 }
 
-void CopyReport::note(const std::string& text) {
+void CopyReport::add_note(const std::string& text) {
   notes_ += "note: " + text + "\n";
 }
 

@@ -25,7 +25,7 @@ class CopyReport {
   void leave_flags(std::uint32_t database, ByteView key);
   /// Something besides keys that was left.
   void leave(const std::string& what);
-  void note(const std::string& text);
+  void add_note(const std::string& text);
 
   bool is_empty() const { return counts_.empty(); }
   bool has_left_some() const {

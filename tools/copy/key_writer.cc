@@ -57,9 +57,9 @@ Result<std::vector<Outcome>> write_keys(const Route& route, std::span<const KeyW
   }
   Requests requests;
   requests.add({"MULTI"});
-  std::vector<std::size_t> places;
+  std::vector<std::size_t> answer_indexes;
   for (const KeyWrite& write : writes) {
-    places.push_back(add_write(requests, route, write));
+    answer_indexes.push_back(add_write(requests, route, write));
   }
   const auto done = commit(route.target, requests);
   if (!done) {
@@ -70,7 +70,7 @@ Result<std::vector<Outcome>> write_keys(const Route& route, std::span<const KeyW
   }
   for (std::size_t i = 0; i < writes.size(); ++i) {
     outcomes.push_back(
-        outcome_of(writes[i], done->elements.empty() ? *done : done->elements[places[i]]));
+        outcome_of(writes[i], done->elements.empty() ? *done : done->elements[answer_indexes[i]]));
   }
   return outcomes;
 }

@@ -37,7 +37,8 @@ std::vector<KeyState*> pointers_to(std::span<KeyState> keys) {
 /// One attempt at each key.
 class PageAttempt {
  public:
-  PageAttempt(const Route& route, const OutcomeListener& tell) : route_(route), tell_(tell) {}
+  PageAttempt(const Route& route, const OutcomeListener& on_outcome)
+      : route_(route), on_outcome_(on_outcome) {}
 
   /// Returns the keys that need another attempt.
   Result<std::vector<Bytes>> run(std::vector<Bytes> names);
@@ -51,7 +52,7 @@ class PageAttempt {
   void end(const Bytes& name, const Outcome& outcome);
 
   const Route& route_;
-  const OutcomeListener& tell_;
+  const OutcomeListener& on_outcome_;
   std::vector<KeyState> large_;  // only names and types
   std::vector<Bytes> again_;
 };
@@ -183,22 +184,23 @@ void PageAttempt::end(const Bytes& name, const Outcome& outcome) {
   if (outcome.kind == Outcome::Kind::again) {
     again_.push_back(name);
   } else {
-    tell_(name, outcome);
+    on_outcome_(name, outcome);
   }
 }
 
 }  // namespace
 
-Result<> copy_page(const Route& route, std::vector<Bytes> names, const OutcomeListener& tell) {
+Result<> copy_page(const Route& route, std::vector<Bytes> names,
+                   const OutcomeListener& on_outcome) {
   for (int attempt = 0; attempt < key_attempts_max && !names.empty(); ++attempt) {
-    auto again = PageAttempt{route, tell}.run(std::exchange(names, {}));
+    auto again = PageAttempt{route, on_outcome}.run(std::exchange(names, {}));
     if (!again) {
       return again.error();
     }
     names = std::move(*again);
   }
   for (const Bytes& name : names) {
-    tell(name, {Outcome::Kind::left, "it changed during every attempt to copy it"});
+    on_outcome(name, {Outcome::Kind::left, "it changed during every attempt to copy it"});
   }
   return {};
 }

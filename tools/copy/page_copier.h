@@ -19,6 +19,6 @@ inline constexpr std::int64_t small_key_fields_max = 4096;
 using OutcomeListener = std::function<void(const Bytes& key, const Outcome& outcome)>;
 
 /// Both sides have selected their database. Tells each key's outcome once, and never `again`.
-Result<> copy_page(const Route& route, std::vector<Bytes> names, const OutcomeListener& tell);
+Result<> copy_page(const Route& route, std::vector<Bytes> names, const OutcomeListener& on_outcome);
 
 }  // namespace kv::copy

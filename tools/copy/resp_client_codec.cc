@@ -87,9 +87,9 @@ bool RespAnswerReader::take_bulk_bytes(ByteView& bytes) {
 void RespAnswerReader::complete(RespAnswer answer) {
   using enum RespAnswer::Kind;
   kept_bytes_ += sizeof answer + answer.text.size();
-  const bool has_room = kept_bytes_ <= kept_bytes_max;
+  const bool is_within_limit = kept_bytes_ <= kept_bytes_max;
   while (!open_.empty()) {
-    if (has_room) {
+    if (is_within_limit) {
       open_.back().array.elements.push_back(std::move(answer));
     }
     if (--open_.back().missing > 0) {
@@ -98,7 +98,7 @@ void RespAnswerReader::complete(RespAnswer answer) {
     answer = std::move(open_.back().array);
     open_.pop_back();
   }
-  const bool is_dropped = !has_room && (answer.kind == bulk || answer.kind == array);
+  const bool is_dropped = !is_within_limit && (answer.kind == bulk || answer.kind == array);
   answers_.push_back(is_dropped ? RespAnswer{.kind = dropped} : std::move(answer));
 }
 

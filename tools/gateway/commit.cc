@@ -38,13 +38,14 @@ class Commit {
       const KeyParts parts = parts_of(key);
       const auto owner = writes_.find(owner_of(key));
       const Item item = item_or_none(owner == writes_.end() ? std::nullopt : owner->second);
-      Bytes place = layout_.key_of(key);
-      if (parts.space == KeySpace::page && place >= layout_.pages_of(parts.name, item.pages).key) {
+      Bytes etcd_key = layout_.key_of(key);
+      if (parts.space == KeySpace::page &&
+          etcd_key >= layout_.pages_of(parts.name, item.pages).key) {
         continue;  // its item erases it
       }
-      put_keys.insert(stored ? place : Bytes{});
-      ops.push_back(stored ? put_op(std::move(place), Bytes{*stored}, lease_for(item.ends_ms))
-                           : erase_op({std::move(place)}));
+      put_keys.insert(stored ? etcd_key : Bytes{});
+      ops.push_back(stored ? put_op(std::move(etcd_key), Bytes{*stored}, lease_for(item.ends_ms))
+                           : erase_op({std::move(etcd_key)}));
       if (const auto before = items_.found_before(key);
           parts.space == KeySpace::item &&
           (!before || item_or_none(before->stored).pages > item.pages)) {

@@ -24,7 +24,7 @@ void Gateway::submit(Command command, Service::Done done) {
   job->tries_one_call = is_one_call(job->command);
   job->keys = keys_to_wait_for(job->command);
   for (const std::string& key : job->keys) {
-    std::list<Place>& line = lines_[key];
+    std::list<JobIterator>& line = lines_[key];
     job->lines_ahead += line.empty() ? 0 : 1;
     line.push_back(job);
   }
@@ -77,7 +77,7 @@ void Gateway::start_ready() {
   is_starting_ = false;
 }
 
-void Gateway::finish(Place job, const Reply& reply) {
+void Gateway::finish(JobIterator job, const Reply& reply) {
   for (const std::string& key : job->keys) {
     const auto line = lines_.find(key);
     line->second.pop_front();
@@ -100,7 +100,7 @@ void Gateway::forget_reads(Job& job) {
   job.items.reset();
 }
 
-void Gateway::attempt(Place job) {
+void Gateway::attempt(JobIterator job) {
   forget_reads(*job);
   const std::uint64_t now_ms = etcd_.wall_ms();
   job->outcome.emplace(job->command, layout_, now_ms);
@@ -109,7 +109,7 @@ void Gateway::attempt(Place job) {
   }
   if (!job->tries_one_call) {
     job->items.emplace(layout_, now_ms);
-    return go_on(job);
+    return resume(job);
   }
   job->step = {.kind = Step::Kind::commit,
                .txn = one_call_of(job->command, *job->outcome, layout_)};
@@ -117,7 +117,7 @@ void Gateway::attempt(Place job) {
   commit(job);
 }
 
-void Gateway::go_on(Place job) {
+void Gateway::resume(JobIterator job) {
   Step& step = job->step = next_step(job->command, *job->items, layout_);
   switch (step.kind) {
     case Step::Kind::fetch:
@@ -144,7 +144,7 @@ void Gateway::go_on(Place job) {
   finish(job, step.reply);
 }
 
-void Gateway::fetch(Place job) {
+void Gateway::fetch(JobIterator job) {
   if (fails_now(job)) {
     return;
   }
@@ -165,7 +165,7 @@ void Gateway::fetch(Place job) {
     if (read_bytes_ > read_bytes_max_) {
       return fail(job, {.status = Status::unavailable, .why = "too many long reads are open"});
     }
-    go_on(job);
+    resume(job);
   };
   Txn wanted = job->items->wanted();
   if (wanted.ifs.empty()) {
@@ -175,7 +175,7 @@ void Gateway::fetch(Place job) {
   }
 }
 
-void Gateway::commit(Place job) {
+void Gateway::commit(JobIterator job) {
   if (etcd_.health().has_alarm()) {
     return commit_despite_alarm(job);
   }
@@ -195,7 +195,7 @@ void Gateway::commit(Place job) {
 }
 
 /// A deletion shares no call, because etcd would refuse it for the puts of the others.
-void Gateway::commit_despite_alarm(Place job) {
+void Gateway::commit_despite_alarm(JobIterator job) {
   if (etcd_.health().is_corrupt) {
     return fail(job, {.status = Status::unavailable, .why = why_etcd_is_corrupt});
   }
@@ -209,7 +209,7 @@ void Gateway::commit_despite_alarm(Place job) {
 }
 
 /// No quota limits the put of a cell, so only a deletion that frees something may write it.
-void Gateway::delete_if_any(Place job, const Response& counted) {
+void Gateway::delete_if_any(JobIterator job, const Response& counted) {
   if (counted.status != Status::ok) {
     return retry(job, counted);
   }
@@ -225,7 +225,7 @@ void Gateway::delete_if_any(Place job, const Response& counted) {
   }
 }
 
-void Gateway::on_commit(Place job, const Response& response) {
+void Gateway::on_commit(JobIterator job, const Response& response) {
   const bool is_the_write = job->step.kind == Step::Kind::commit;
   if (response.status == Status::unknown && is_the_write && changes_something(job->command.verb)) {
     job->may_have_written = true;
@@ -280,7 +280,7 @@ Duration Gateway::time_for_call(const Job& job, bool is_repeatable) const {
 
 /// Ends the job if it may begin no further call. With almost no time left, a write would only end
 /// as unknown.
-bool Gateway::fails_now(Place job) {
+bool Gateway::fails_now(JobIterator job) {
   if (is_stopped_) {
     job->failure = {.status = Status::unavailable, .why = "the gateway stops"};
   } else if (is_from_old_cluster(*job)) {
@@ -292,14 +292,14 @@ bool Gateway::fails_now(Place job) {
   return true;
 }
 
-void Gateway::attempt_again(Place job) {
+void Gateway::attempt_again(JobIterator job) {
   if (!fails_now(job)) {
     attempt(job);
   }
 }
 
 /// An election is worth waiting for, but a long outage is not.
-void Gateway::retry(Place job, const Response& failed) {
+void Gateway::retry(JobIterator job, const Response& failed) {
   const Health& health = etcd_.health();
   const bool is_refused = failed.status == Status::bad_request;
   job->failure = {.status = is_refused ? Status::bad_request : Status::unavailable,
@@ -311,7 +311,7 @@ void Gateway::retry(Place job, const Response& failed) {
   etcd_.after(retry_pause, [this, job] { attempt_again(job); });
 }
 
-void Gateway::fail(Place job, Reply reply) {
+void Gateway::fail(JobIterator job, Reply reply) {
   reply.status = job->may_have_written ? Status::unknown : reply.status;
   finish(job, reply);
 }

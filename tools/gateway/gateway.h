@@ -77,27 +77,27 @@ class Gateway {
     std::optional<Outcome> outcome{};
     Step step{};
   };
-  using Place = std::list<Job>::iterator;
+  using JobIterator = std::list<Job>::iterator;
 
   std::optional<Reply> reply_without_etcd(const Command& command) const;
   std::vector<std::string> keys_to_wait_for(const Command& command) const;
   void start_ready();
   void forget_reads(Job& job);
-  void attempt(Place job);
-  void go_on(Place job);
-  void fetch(Place job);
-  void commit(Place job);
-  void commit_despite_alarm(Place job);
-  void delete_if_any(Place job, const Response& counted);
-  void on_commit(Place job, const Response& response);
+  void attempt(JobIterator job);
+  void resume(JobIterator job);
+  void fetch(JobIterator job);
+  void commit(JobIterator job);
+  void commit_despite_alarm(JobIterator job);
+  void delete_if_any(JobIterator job, const Response& counted);
+  void on_commit(JobIterator job, const Response& response);
   bool is_repeatable(const Job& job) const;
   bool is_from_old_cluster(const Job& job) const;
-  bool fails_now(Place job);
-  void attempt_again(Place job);
+  bool fails_now(JobIterator job);
+  void attempt_again(JobIterator job);
   Duration time_for_call(const Job& job, bool is_repeatable) const;
-  void retry(Place job, const Response& failed);
-  void fail(Place job, Reply reply);
-  void finish(Place job, const Reply& reply);
+  void retry(JobIterator job, const Response& failed);
+  void fail(JobIterator job, Reply reply);
+  void finish(JobIterator job, const Reply& reply);
 
   Etcd& etcd_;
   const Layout layout_;
@@ -106,8 +106,8 @@ class Gateway {
   const Duration timeout_;
   const std::size_t read_bytes_max_;
   std::list<Job> jobs_;
-  std::map<std::string, std::list<Place>> lines_;  // by key
-  std::deque<Place> ready_;
+  std::map<std::string, std::list<JobIterator>> lines_;  // by key
+  std::deque<JobIterator> ready_;
   std::size_t read_bytes_ = 0;
   bool is_starting_ = false;
   bool is_stopped_ = false;

@@ -12,7 +12,7 @@ namespace kv::etcd {
 namespace {
 
 constexpr std::uint64_t cell_count = 1024;
-constexpr std::size_t place_digits = scan_place_bits / 4;
+constexpr std::size_t position_digits = scan_position_bits / 4;
 /// In the year 2255. etcd has no longer leases, and a later end never comes.
 constexpr std::uint64_t leased_end_ms_max = 9'000'000'000'000;
 constexpr unsigned second_bits = 40;
@@ -39,7 +39,7 @@ Bytes Layout::key_of(ByteView stored_key) const {
   const KeyParts parts = parts_of(stored_key);
   switch (parts.space) {
     case KeySpace::item:
-      return items_of(parts.database, hash_of(parts.name) & scan_place_mask)
+      return items_of(parts.database, hash_of(parts.name) & scan_position_mask)
           .key.append("/")
           .append(parts.name);
     case KeySpace::page:
@@ -59,9 +59,9 @@ KeyRange Layout::pages_of(ByteView owner, std::uint32_t first) const {
   return pages;
 }
 
-KeyRange Layout::items_of(unsigned database, std::uint64_t place) const {
+KeyRange Layout::items_of(unsigned database, std::uint64_t position) const {
   KeyRange items = all_in(fmt::format("{}items/{:x}/", prefix_, database));
-  items.key += fmt::format("{:0{}x}", place, place_digits);
+  items.key += fmt::format("{:0{}x}", position, position_digits);
   return items;
 }
 
@@ -86,12 +86,13 @@ std::vector<KeyRange> Layout::flushed_by(std::uint32_t spaces) const {
 
 std::optional<Layout::ListedItem> Layout::item_in(ByteView key) const {
   key.remove_prefix(prefix_.size() + std::string_view{"items/0/"}.size());
-  if (key.size() <= place_digits || key[place_digits] != '/') {
+  if (key.size() <= position_digits || key[position_digits] != '/') {
     return std::nullopt;
   }
-  ListedItem item{.name = key.substr(place_digits + 1)};
-  std::from_chars(key.data(), key.data() + place_digits, item.place, 16);
-  return item.place == (hash_of(item.name) & scan_place_mask) ? std::optional{item} : std::nullopt;
+  ListedItem item{.name = key.substr(position_digits + 1)};
+  std::from_chars(key.data(), key.data() + position_digits, item.position, 16);
+  return item.position == (hash_of(item.name) & scan_position_mask) ? std::optional{item}
+                                                                    : std::nullopt;
 }
 
 Bytes Layout::cell_of(ByteView stored_key) const {

@@ -1,7 +1,7 @@
 // Where the store's entries are in etcd. Values are in their stored form (item.h). After the
 // prefix, with numbers in hexadecimal:
 //
-//   items/DATABASE/PLACE/KEY            PLACE is a hash of the key: a SCAN's cursor is a number
+//   items/DATABASE/POSITION/KEY         POSITION is a hash of the key: a SCAN's cursor is a number
 //   pages/DATABASE/LENGTH/KEY/NUMBER    of a large hash or set
 //   scripts/…
 //   erased/CELL, erased/all             empty: only their revisions count
@@ -29,14 +29,14 @@ class Layout {
   Bytes key_of(ByteView stored_key) const;
   /// The pages of an item, from that number on.
   KeyRange pages_of(ByteView owner, std::uint32_t first) const;
-  /// The items of a database, from that place on.
-  KeyRange items_of(unsigned database, std::uint64_t place = 0) const;
+  /// The items of a database, from that position on.
+  KeyRange items_of(unsigned database, std::uint64_t position = 0) const;
   KeyRange script_texts() const;
   /// All that a flush of these spaces erases.
   std::vector<KeyRange> flushed_by(std::uint32_t spaces) const;
 
   struct ListedItem {
-    std::uint64_t place = 0;
+    std::uint64_t position = 0;
     ByteView name;
   };
   /// For a key of items_of(). Nothing if no gateway has written it.

@@ -58,7 +58,7 @@ bool ListedKeys::learn_leases(const OpResult& values) {
     }
   }
   values_limit_ = std::clamp(bytes < few_value_bytes ? values_limit_ * 2 : values_limit_ / 2,
-                             values_least, values_max);
+                             values_min, values_max);
   return unknown_.size() < unknown_before;
 }
 

@@ -16,7 +16,7 @@ namespace kv::etcd {
 class ListedKeys {
  public:
   // Of the values in one call. The number doubles while a call brings few bytes.
-  static constexpr std::uint64_t values_least = 32;
+  static constexpr std::uint64_t values_min = 32;
   static constexpr std::uint64_t values_max = 1024;
   static constexpr std::size_t few_value_bytes = 1024 * 1024;
 
@@ -39,7 +39,7 @@ class ListedKeys {
   Revision revision_;
   std::map<Bytes, std::size_t> unknown_;  // the keys whose leases are unknown, and their indexes
   bool has_compared_ = false;
-  std::uint64_t values_limit_ = values_least;
+  std::uint64_t values_limit_ = values_min;
 };
 
 }  // namespace kv::etcd

@@ -10,8 +10,8 @@
 namespace kv::etcd {
 namespace {
 
-/// So that a page has keys of several places.
-constexpr std::uint64_t scanned_keys_least = 8;
+/// So that a page has keys of several positions.
+constexpr std::uint64_t scanned_keys_min = 8;
 
 constexpr const char* why_incomplete = "etcd has not answered each part of a transaction";
 
@@ -20,11 +20,11 @@ bool is_item(ByteView key) {
 }
 
 bool is_one_page(const Scan& scan) {
-  return scan.keys_most != 0 && scan.keys_most != Scan::every_key;
+  return scan.keys_max != 0 && scan.keys_max != Scan::every_key;
 }
 
 void add_name(const Scan& scan, ByteView name, Listing& listing) {
-  if (scan.keys_most == 0) {
+  if (scan.keys_max == 0) {
     ++listing.items;
   } else {
     write_string(listing.keys, name);
@@ -59,8 +59,8 @@ Found ReadItems::find(ByteView key) {
   if (parts.space == KeySpace::page) {
     find(parts.name);
   }
-  auto place = entries_.find(key);
-  Entry& entry = (place != entries_.end() ? place : entries_.emplace(key, Entry{}).first)->second;
+  auto known = entries_.find(key);
+  Entry& entry = (known != entries_.end() ? known : entries_.emplace(key, Entry{}).first)->second;
   entry.is_used = true;
   misses_ = misses_ || !entry.is_known;
   if (entry.stored) {
@@ -78,7 +78,7 @@ Revision ReadItems::revision_of_absent(ByteView key) {
 
 void ReadItems::list(const Scan& scan, commands::Budget& budget, Listing& listing) {
   const KeyRange keys =
-      layout_.items_of(scan.database, is_one_page(scan) ? scan.from & scan_place_mask : 0);
+      layout_.items_of(scan.database, is_one_page(scan) ? scan.from & scan_position_mask : 0);
   List& list = lists_.try_emplace(command_of(scan).value, List{scan, keys, keys}).first->second;
   list.is_used = true;
   misses_ = misses_ || !list.is_known;
@@ -129,7 +129,7 @@ Txn ReadItems::wanted() {
   }
   for (auto& [text, list] : lists_) {
     const std::uint64_t page =
-        std::clamp<std::uint64_t>(list.scan.keys_most + 1, scanned_keys_least, scan_keys_max);
+        std::clamp<std::uint64_t>(list.scan.keys_max + 1, scanned_keys_min, scan_keys_max);
     if (!list.is_known) {
       want(txn,
            {.keys = list.rest,
@@ -222,7 +222,7 @@ Result<> ReadItems::take_page_if_whole(List& list) {
   return taken;
 }
 
-/// A page of a SCAN ends before the last place that was fetched, which may have more keys.
+/// A page of a SCAN ends before the last position that was fetched, which may have more keys.
 Result<> ReadItems::take_keys(List& list, const OpResult& result) {
   std::vector<std::pair<Layout::ListedItem, std::uint64_t>> items;  // with their leases
   for (const KeyValue& found : result.found) {
@@ -231,16 +231,16 @@ Result<> ReadItems::take_keys(List& list, const OpResult& result) {
     }
   }
   const bool is_cut = is_one_page(list.scan) && result.has_more;
-  if (is_cut && (items.empty() || items.front().first.place == items.back().first.place)) {
+  if (is_cut && (items.empty() || items.front().first.position == items.back().first.position)) {
     return Error{"too many keys have the same hash: use a larger COUNT"};
   }
   if (is_cut) {
-    list.listing.next = items.back().first.place;
+    list.listing.next = items.back().first.position;
     list.keys.end = layout_.items_of(list.scan.database, list.listing.next).key;
   }
   commands::Budget budget;
   for (const auto& [item, lease] : items) {
-    if (!is_cut || item.place != list.listing.next) {
+    if (!is_cut || item.position != list.listing.next) {
       take_key(list, item.name, lease, budget);
     }
   }
@@ -266,17 +266,17 @@ void ReadItems::take_key(List& list, ByteView name, std::uint64_t lease, command
   } else {
     add_name(list.scan, name, list.listing);
   }
-  bytes_ += list.scan.keys_most == 0 ? 0 : name.size() + 1;
+  bytes_ += list.scan.keys_max == 0 ? 0 : name.size() + 1;
 }
 
 // --- for the commit ------------------------------------------------------------------------------
 
 std::optional<Found> ReadItems::found_before(ByteView key) const {
-  const auto place = entries_.find(key);
-  if (place == entries_.end() || !place->second.is_used) {
+  const auto known = entries_.find(key);
+  if (known == entries_.end() || !known->second.is_used) {
     return std::nullopt;
   }
-  return Found{place->second.stored, place->second.revision};
+  return Found{known->second.stored, known->second.revision};
 }
 
 void ReadItems::each_item(const std::function<void(ByteView, const Item&)>& visit) const {

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::uint32_t roaming_clients = 5;
 constexpr std::int64_t requests_per_election = 90;
-constexpr std::int64_t adapted_rate_least = 25;
+constexpr std::int64_t adapted_rate_min = 25;
 constexpr std::string_view swapped_key = "99999";
 /// A value that a node returns is cut to this length. The clients write only shorter values, so the
 /// shortened value still proves that the answer is wrong.
@@ -104,7 +104,7 @@ void Clients::adapt_to(Duration election) {
   const auto fitting =
       requests_per_election * std::chrono::seconds{1} / std::max(election, Duration{1});
   rate_ = static_cast<std::uint32_t>(
-      std::min<std::int64_t>(std::max<std::int64_t>(fitting, adapted_rate_least), rate_max_));
+      std::min<std::int64_t>(std::max<std::int64_t>(fitting, adapted_rate_min), rate_max_));
 }
 
 std::vector<Request*> Clients::begin_due(Duration now) {

@@ -30,7 +30,7 @@ constexpr std::size_t scenario_bytes_max = 1024 * 1024;
 constexpr Duration last_fault_length = std::chrono::seconds{5};
 constexpr std::uint64_t seconds_default = 40;
 constexpr host::Range seconds_range{.least = 1, .most = 600};
-constexpr Duration progress_within_least = std::chrono::seconds{1};
+constexpr Duration progress_within_min = std::chrono::seconds{1};
 constexpr Duration progress_within_max = std::chrono::minutes{10};
 
 struct Settings {
@@ -136,11 +136,11 @@ Result<> choose_tests(Settings& settings) {
         "--grade and --until-wrong don't go with each other unless --only names the tests to "
         "repeat: add --only NAME (--grade --list prints the names)"};
   }
-  if (run.programs.nodes < judge::graded_nodes_least) {
+  if (run.programs.nodes < judge::graded_nodes_min) {
     return Error{"--grade needs --nodes 3 or more, so that a majority can lose a node"};
   }
   run.progress_within = settings.progress_within.value_or(run.progress_within);
-  if (run.progress_within < progress_within_least || run.progress_within > progress_within_max) {
+  if (run.progress_within < progress_within_min || run.progress_within > progress_within_max) {
     return Error{"--progress-within must be from 1s to 10m"};
   }
   settings.tests = judge::graded_tests(run.programs.nodes, run.kills);
@@ -331,7 +331,7 @@ int judge_command(int argc, const char* const* argv) {
   std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores this signal, waitpid() would fail
   std::signal(SIGPIPE, SIG_IGN);  // a node that closes its input must not kill the judge
   if (!settings.grades || !settings.only.empty()) {
-    options.tell = [](const std::string& line) { host::print_warning({line}); };
+    options.print_line = [](const std::string& line) { host::print_warning({line}); };
   }
   if (settings.grades) {
     return settings.lists ? list_tests(settings) : run_grade(settings, words.subspan(1));

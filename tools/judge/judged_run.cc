@@ -27,7 +27,7 @@ constexpr Duration tick_length = std::chrono::milliseconds{4};
 constexpr std::size_t type_bytes_max = 32;
 constexpr std::size_t gist_bytes_max = 80;
 /// A gap of this length between two ticks counts as a stall of the machine.
-constexpr Duration machine_stall_least = std::chrono::milliseconds{250};
+constexpr Duration machine_stall_min = std::chrono::milliseconds{250};
 
 std::string gist_of(const maelstrom::Message& message) {
   std::string gist;
@@ -99,7 +99,7 @@ class JudgedRun {
   Result<> on_printed(NodeId from, const maelstrom::Message& message, std::string_view line);
   Result<> route(NodeId from, const maelstrom::Message& message, std::string_view line);
   Result<> take_answer(NodeId from, const maelstrom::Message& answer, std::uint64_t number);
-  void note_old_data(NodeId from, const maelstrom::Message& answer);
+  void record_old_data(NodeId from, const maelstrom::Message& answer);
   std::uint64_t log(NodeId from, NodeId to, const maelstrom::Message& message,
                     std::string_view line);
   std::uint64_t give(NodeId to, const maelstrom::Message& message);
@@ -135,12 +135,12 @@ class JudgedRun {
 Record JudgedRun::play() {
   record_.began = last_tick_ = host::run_now();
   record_.began_at = host::wall_now();
-  programs_.note(Level::info, wire::LogFields{}
-                                  .add("event", "cluster_started")
-                                  .add("replicas", programs_.size())
-                                  .add("engine", "maelstrom")
-                                  .add("seed", options_.seed)
-                                  .text());
+  programs_.log_event(Level::info, wire::LogFields{}
+                                       .add("event", "cluster_started")
+                                       .add("replicas", programs_.size())
+                                       .add("engine", "maelstrom")
+                                       .add("seed", options_.seed)
+                                       .text());
   for (const NodeId node : programs_.members()) {
     programs_.restart(node, {});
   }
@@ -148,11 +148,11 @@ Record JudgedRun::play() {
   if (!record_.failure) {
     loop_.run();
   }
-  programs_.note(Level::info, wire::LogFields{}
-                                  .add("event", "cluster_stopped")
-                                  .add("messages_sent", peer_messages_)
-                                  .add("bytes_sent", peer_bytes_)
-                                  .text());
+  programs_.log_event(Level::info, wire::LogFields{}
+                                       .add("event", "cluster_stopped")
+                                       .add("messages_sent", peer_messages_)
+                                       .add("bytes_sent", peer_bytes_)
+                                       .text());
   record_.remarks = programs_.remarks();
   record_.findings = findings_text(trace_);
   record_.leaders = leaders_text(trace_);
@@ -199,7 +199,7 @@ void JudgedRun::play_test(Instant now, Duration passed) {
   if (!programs_.are_ready()) {
     return;
   }
-  if (!test_->tick(now, passed >= machine_stall_least ? passed : Duration{})) {
+  if (!test_->tick(now, passed >= machine_stall_min ? passed : Duration{})) {
     tick_.disarm();
     return loop_.stop();
   }
@@ -294,7 +294,7 @@ void JudgedRun::strike(const Stage& stage) {
 void JudgedRun::begin_read_back(Instant now) {
   part_ = Part::read_back;
   record_.kinds_left_out = options_.scenario ? 0 : rounds_.left_out();
-  rounds_.note_open_stall(now);
+  rounds_.record_open_stall(now);
   rounds_.stop();
   player_.end_all();
   clients_.begin_review(UINT64_MAX);
@@ -305,8 +305,8 @@ void JudgedRun::begin_read_back(Instant now) {
 void JudgedRun::mark(const std::string& words) {
   record_.faults.push_back({host::run_now(), words});
   const std::chrono::duration<double> time = host::run_now() - record_.began;
-  if (options_.tell) {
-    options_.tell(fmt::format("{:5.1f} s  {}", time.count(), words));
+  if (options_.print_line) {
+    options_.print_line(fmt::format("{:5.1f} s  {}", time.count(), words));
   }
 }
 
@@ -385,7 +385,7 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   if (!answer.number("in_reply_to")) {
     return Error{R"(goes to a client, and needs a number as "in_reply_to")"};
   }
-  note_old_data(from, answer);
+  record_old_data(from, answer);
   const Instant now = host::run_now();
   const Result<Request*> taken = clients_.take_answer(now - record_.began, from, answer);
   // The answer has the wrong type, such as read_ok for a write. A buggy leader does that when
@@ -403,7 +403,7 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   Request& request = **taken;
   request.answer_message = number;
   if (request.operation.result <= Status::conflict) {
-    router_.note_served(from);
+    router_.record_served(from);
   }
   const Instant called = record_.instant_of(request.operation.call);
   if (!record_.faults.empty() && called >= record_.faults.front().at) {
@@ -422,7 +422,7 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
 /// Notes in the record if the answer has a value that was written in an earlier run. Every answer
 /// is checked, even if it matches no open request, because a node that replays an old log may
 /// answer its old requests again.
-void JudgedRun::note_old_data(NodeId from, const maelstrom::Message& answer) {
+void JudgedRun::record_old_data(NodeId from, const maelstrom::Message& answer) {
   const std::int64_t value = answer.number("value").value_or(0);
   if (record_.old_data.empty() && Clients::is_of_another_run(value, options_.value_block)) {
     record_.old_data = fmt::format(
@@ -451,7 +451,7 @@ std::uint64_t JudgedRun::log(NodeId from, NodeId to, const maelstrom::Message& m
 /// Delivers a message of a client or a service at once. Faults affect only the links between nodes.
 std::uint64_t JudgedRun::give(NodeId to, const maelstrom::Message& message) {
   record_.carried.add(message);
-  programs_.note_request(message);
+  programs_.record_request(message);
   const std::string line = maelstrom::format_message(message);
   const std::uint64_t number = log({}, to, message, line);
   arrive({number, {{}, to}, fmt::format(R"({{"id":{},{})", number, line.substr(1))});

@@ -28,7 +28,7 @@ struct RunOptions {
   std::optional<sim::Scenario> scenario;
   std::uint64_t seed = 1;
   /// Receives a line for the user when the faults change. It may be empty.
-  std::function<void(const std::string&)> tell;
+  std::function<void(const std::string&)> print_line;
   /// The run of a graded test, or null. The test's steps replace the warm-up, the rounds and the
   /// last reads, and the nodes may not use Maelstrom's services.
   const TestRun* test = nullptr;

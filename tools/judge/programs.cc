@@ -71,7 +71,7 @@ std::string Programs::data_folder(NodeId node) const {
   return options_.dir + "/data/" + node_name(node);
 }
 
-void Programs::note(Level level, std::string_view fields) {
+void Programs::log_event(Level level, std::string_view fields) {
   log_.write(level, fields);
 }
 
@@ -142,8 +142,8 @@ Result<> Programs::launch(Node& node) {
 
 void Programs::on_ready(Node& node) {
   node.is_ready = true;
-  note(Level::info,
-       wire::LogFields{}.add("event", "replica_ready").add("on", node.id.value).text());
+  log_event(Level::info,
+            wire::LogFields{}.add("event", "replica_ready").add("on", node.id.value).text());
   if (const Done done = std::exchange(node.when_ready, {})) {
     done({});
   }
@@ -157,12 +157,13 @@ bool Programs::are_ready() const {
 
 void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
   node.input.reset();
-  note(end.was_asked ? Level::info : Level::error, wire::LogFields{}
-                                                       .add("event", "replica_ended")
-                                                       .add("on", node.id.value)
-                                                       .add("how", end.how)
-                                                       .add("asked", end.was_asked ? "yes" : "no")
-                                                       .text());
+  log_event(end.was_asked ? Level::info : Level::error,
+            wire::LogFields{}
+                .add("event", "replica_ended")
+                .add("on", node.id.value)
+                .add("how", end.how)
+                .add("asked", end.was_asked ? "yes" : "no")
+                .text());
   if (!end.was_asked) {
     if (has_failed_) {
       return;  // remarks() will report this node's stack traces

@@ -70,7 +70,7 @@ class Programs final : public cluster::FaultTarget {
   bool give(NodeId node, std::string_view line);
   /// Call this before a node gets a client's request, so that the node's answer can be checked
   /// against Maelstrom's rules.
-  void note_request(const maelstrom::Message& request) { rules_.note_request(request); }
+  void record_request(const maelstrom::Message& request) { rules_.record_request(request); }
   /// Looks for nodes that hang. Call this often.
   void watch(Instant now);
   /// Lets the running nodes stay silent for `time` longer before they count as hung. The clients
@@ -98,7 +98,7 @@ class Programs final : public cluster::FaultTarget {
   std::uint32_t size() const override { return options_.nodes; }
   bool elects() const override { return false; }
   cluster::FaultyLinks* links() override { return &links_; }
-  void note(Level level, std::string_view fields) override;
+  void log_event(Level level, std::string_view fields) override;
 
  private:
   struct Node {

@@ -22,18 +22,18 @@ constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds
                           {seconds{5}, seconds{130}, seconds{150}},
                           {Duration::max(), seconds{130}, Duration::max()}};
 
-constexpr Duration review_least = seconds{1};
+constexpr Duration review_min = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
 /// is_leaderless() ignores a link if the link's message count, multiplied by this ratio, is below
 /// the count of the busiest link. Followers may send to each other too, but far less often than
 /// their leader sends to them.
 constexpr std::size_t busy_link_ratio_max = 6;
-constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
+constexpr Duration probe_pause_min = std::chrono::milliseconds{60};
 constexpr int trickles_per_election = 3;
 constexpr std::uint32_t reads_at_broadcasts_max = 12;
-/// A stage counts as stalled if its writes take longer than stall_least, and also longer than
+/// A stage counts as stalled if its writes take longer than stall_min, and also longer than
 /// elections_per_stall elections.
-constexpr Duration stall_least = seconds{3};
+constexpr Duration stall_min = seconds{3};
 constexpr int elections_per_stall = 6;
 /// After this many stalled rounds without any election, the program probably has a fixed leader.
 constexpr std::size_t stalls_of_a_fixed_leader = 2;
@@ -110,9 +110,9 @@ bool RoundPlayer::waits_in_vain(Instant now, Duration limit) const {
          now - progress_.began > std::min(limit, wait_max());
 }
 
-void RoundPlayer::note_open_stall(Instant now) {
+void RoundPlayer::record_open_stall(Instant now) {
   if (progress_.writes == 0 &&
-      waits_in_vain(now, std::max(stall_least, elections_per_stall * election()))) {
+      waits_in_vain(now, std::max(stall_min, elections_per_stall * election()))) {
     record_.stalled_rounds.emplace(rounds_.name());
   }
 }
@@ -163,14 +163,14 @@ bool RoundPlayer::has_waited() const {
 Duration RoundPlayer::wait_max() const {
   const Stage& stage = stages_.front();
   if (stage.reviews) {
-    return std::min(stage.wait_max, std::max(review_least, 2 * election()));
+    return std::min(stage.wait_max, std::max(review_min, 2 * election()));
   }
   if (!stage.waits) {
     return stage.wait_max;
   }
   if (elections_.size() > 1) {
     return std::min(stage.wait_max,
-                    std::max({stall_least, elections_per_stall * election(), 2 * recovery_}));
+                    std::max({stall_min, elections_per_stall * election(), 2 * recovery_}));
   }
   return record_.rounds_stalled < stalls_of_a_fixed_leader ? stage.wait_max : fixed_leader_wait;
 }
@@ -187,7 +187,7 @@ void RoundPlayer::give_up(Instant now) {
     has_set_up_ = false;
   }
   if (stage.tests_choice) {
-    rounds_.note_failed_choice();
+    rounds_.record_failed_choice();
   }
   stages_.erase(stages_.begin(), stages_.begin() + stage.skips);
   next_stage(now);
@@ -267,7 +267,7 @@ void RoundPlayer::probe(Instant now) {
   const bool is_overdue = std::ranges::contains(stage.broadcasters, node) &&
                           waited > election() * 3 / 2 && progress_.reached[node].size() <= 1;
   if (is_overdue || ((stage.waits || stage.reviews) && !std::ranges::contains(stage.apart, node))) {
-    progress_.next_probe = now + std::max(probe_pause_least, waited / (is_overdue ? 32 : 8));
+    progress_.next_probe = now + std::max(probe_pause_min, waited / (is_overdue ? 32 : 8));
     actions_.send({clients_.begin_probe(now - record_.began, node)});
   }
 }

@@ -47,7 +47,7 @@ class RoundPlayer {
   void on_answer(Instant now, const Request& request);
   /// If a majority is making no progress at this moment, notes the round's name in the Record. Call
   /// it before stop().
-  void note_open_stall(Instant now);
+  void record_open_stall(Instant now);
   /// Ends the round. The faults that Actions::strike has begun stay, and the caller must end them.
   void stop();
 

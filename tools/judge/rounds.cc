@@ -11,7 +11,7 @@
 namespace kv::judge {
 namespace {
 
-constexpr std::uint32_t nodes_with_a_minority_least = 3;
+constexpr std::uint32_t nodes_with_a_minority_min = 3;
 /// The time of one step of a duel, in which two proposers compete for one key (see duels.h). It is
 /// short, so that the duel ends before the program's own timeouts.
 constexpr Duration duel_step = std::chrono::milliseconds{20};
@@ -43,7 +43,7 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
   plan_.assign_range(parts | std::views::join);
   std::erase_if(plan_, [nodes, kills](Kind kind) {
     const bool is_kill = kind == Kind::kill_all || kind == Kind::kill_leader;
-    return is_kill ? !kills : kind != Kind::pause && nodes < nodes_with_a_minority_least;
+    return is_kill ? !kills : kind != Kind::pause && nodes < nodes_with_a_minority_min;
   });
 }
 
@@ -75,7 +75,7 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
     }
   }
   // With one or two nodes, no majority survives a fault. So don't wait for writes during one.
-  if (nodes_ < nodes_with_a_minority_least) {
+  if (nodes_ < nodes_with_a_minority_min) {
     for (Stage& stage : stages) {
       stage.waits = stage.waits && stage.faults.empty();
     }
@@ -96,7 +96,7 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
 /// attempt fails, those requests may have been pre-votes. So the judge guesses that the program has
 /// pre-votes, and drops the guess if the next round (rivals) fails too. Failures in later rounds
 /// prove nothing, because a candidate's log may then be behind.
-void Rounds::note_failed_choice() {
+void Rounds::record_failed_choice() {
   if (latest_ == Kind::choice || (latest_ == Kind::succession && times_played(latest_) == 1)) {
     has_pre_votes_ = true;
   } else if (latest_ == Kind::rivals) {

@@ -61,7 +61,7 @@ class Rounds {
   void skip() { ++played_; }
   /// Call this when a stage with `tests_choice` has timed out: the judge could not choose the
   /// leader.
-  void note_failed_choice();
+  void record_failed_choice();
   /// Returns the name of the latest round. The table in docs/JUDGE.md uses the same names.
   std::string_view name() const;
 

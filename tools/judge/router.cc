@@ -41,7 +41,7 @@ void Router::send(Letter letter) {
   post(now + fate.delay, std::move(letter));
 }
 
-void Router::note_served(NodeId node) {
+void Router::record_served(NodeId node) {
   served_.push_front(node);
   served_.resize(std::min(served_.size(), latest_max));
 }

@@ -36,7 +36,7 @@ class Router final : public cluster::FaultyLinks {
 
   void send(Letter letter);
   /// Call this when the node has answered a client's request, other than with a refusal.
-  void note_served(NodeId node);
+  void record_served(NodeId node);
   /// Guesses the leader from the latest messages among `nodes`, and sorts it to the front. The
   /// leader is the node that exchanges messages with several others, in either direction. In a tie,
   /// the leader is the node that has served the most client requests recently.

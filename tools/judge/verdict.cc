@@ -65,7 +65,7 @@ Result<> check_successes(const Record& record) {
     return Error{fmt::format(
         "after the first fault only {} writes, {} reads of a value and {} cas succeeded, and a "
         "pass needs {}, {} and {}",
-        tested.writes, tested.reads, tested.swaps, writes_least, reads_least, swaps_least)};
+        tested.writes, tested.reads, tested.swaps, writes_min, reads_min, swaps_min)};
   }
   if (successes_since(record, record.calm_since.value_or(never)).reads == 0) {
     return Error{
@@ -115,9 +115,10 @@ std::string wrong_answer_text(const Request& request) {
 }
 
 Verdict refutation(const Record& record, const std::vector<sim::Operation>& history,
-                   const std::vector<sim::Operation>& piece, const std::string& history_file) {
+                   const std::vector<sim::Operation>& counterexample,
+                   const std::string& history_file) {
   const sim::Proof proof = sim::prove(
-      history, piece,
+      history, counterexample,
       [&](std::size_t index) {
         const sim::Operation& operation = history[index];
         return sim::Citation{
@@ -156,7 +157,7 @@ Verdict verdict_of_answers(const Record& record, const std::string& history_file
   const std::vector<sim::Operation> history = transformed(record.requests, &Request::operation);
   const sim::CheckResult result = sim::check_history(history);
   if (result.verdict == sim::Verdict::not_linearizable) {
-    Verdict verdict = refutation(record, history, result.piece, history_file);
+    Verdict verdict = refutation(record, history, result.counterexample, history_file);
     verdict.proof += record.failure ? "Also, " + record.failure->message + "\n" : "";
     return verdict;
   }

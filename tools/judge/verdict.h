@@ -14,9 +14,9 @@ namespace kv::judge {
 // To pass, a program needs this many successful writes, reads and cas requests after the first
 // fault began. Otherwise a program that answers nothing would pass, because its history is
 // linearizable.
-inline constexpr std::size_t writes_least = 20;
-inline constexpr std::size_t reads_least = 20;  // only reads that found a value count
-inline constexpr std::size_t swaps_least = 3;
+inline constexpr std::size_t writes_min = 20;
+inline constexpr std::size_t reads_min = 20;  // only reads that found a value count
+inline constexpr std::size_t swaps_min = 3;
 
 /// The sentence of the verdict cannot_tell begins with these words.
 inline const std::string cannot_tell_words = "Cannot tell: ";
@@ -28,7 +28,7 @@ struct Successes {
 
   void add(const sim::Operation& operation);
   bool are_enough() const {
-    return writes >= writes_least && reads >= reads_least && swaps >= swaps_least;
+    return writes >= writes_min && reads >= reads_min && swaps >= swaps_min;
   }
 };
 

@@ -172,13 +172,13 @@ std::vector<std::string> mismatches_of(const Lesson& lesson, const LessonRun& ru
     const logs::Micros begin = fact.sections_above == 0 ? 0 : bounds[fact.sections_above - 1];
     const std::optional<Words> words =
         FactFinder{run, begin, bounds[fact.sections_above]}.answer(fact.question);
-    const std::string place = fmt::format("{}:{}", lesson.path, fact.line);
+    const std::string location = fmt::format("{}:{}", lesson.path, fact.line);
     if (!words) {
       sentences.push_back(
-          fmt::format("{} asks `{}`, which is not a known question.", place, fact.question));
+          fmt::format("{} asks `{}`, which is not a known question.", location, fact.question));
     } else if (const std::string found = words->empty() ? "none" : joined(*words, ", ");
                found != fact.answer) {
-      sentences.push_back(fmt::format("{0} says `{1}: {2}`, but the run has `{1}: {3}`.", place,
+      sentences.push_back(fmt::format("{0} says `{1}: {2}`, but the run has `{1}: {3}`.", location,
                                       fact.question, fact.answer, found));
     }
   }

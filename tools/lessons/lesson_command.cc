@@ -23,7 +23,7 @@ int fail(const std::string& why, int status = EXIT_FAILURE) {
   return status;
 }
 
-/// A student who edits a rule may trip a check(), which has printed its place by now.
+/// A student who edits a rule may trip a check(), which has printed its location by now.
 void explain_abort(int /*signal*/) {
   constexpr std::string_view text =
       "The run has stopped. A check() is an assertion of what the rules guarantee.\n"

@@ -18,8 +18,8 @@ namespace {
 
 using Row = std::vector<std::string>;
 
-std::string place_name(std::uint32_t phase, std::uint64_t place) {
-  return fmt::format("{} {}", phase == 4 ? "slot" : "index", place);
+std::string index_name(std::uint32_t phase, std::uint64_t index) {
+  return fmt::format("{} {}", phase == 4 ? "slot" : "index", index);
 }
 
 const char* final_word(std::uint32_t phase) {
@@ -44,16 +44,16 @@ std::string store_text(const ReplicaState& state) {
 // --- pictures ------------------------------------------------------------------------------------
 
 /// The entries in which a new cluster agrees on its members are no part of any lesson.
-std::set<std::uint64_t> places_in(const States& states) {
-  std::set<std::uint64_t> places;
+std::set<std::uint64_t> indexes_in(const States& states) {
+  std::set<std::uint64_t> indexes;
   for (const auto& [node, state] : states) {
-    for (const auto& [place, entry] : state.log) {
+    for (const auto& [index, entry] : state.log) {
       if (entry.text != "members") {
-        places.insert(place);
+        indexes.insert(index);
       }
     }
   }
-  return places;
+  return indexes;
 }
 
 /// If all operations have the same key, the entries show only their values.
@@ -65,16 +65,16 @@ void shorten_entries(const LessonRun& run, States& states) {
   }
   const std::string beginning = key + " = ";
   for (auto& [node, state] : states) {
-    for (auto& [place, entry] : state.log) {
+    for (auto& [index, entry] : state.log) {
       entry.text.erase(0, entry.text.starts_with(beginning) ? beginning.size() : 0);
     }
   }
 }
 
-Row row_of(const ReplicaState& state, std::uint32_t phase, const std::set<std::uint64_t>& places) {
+Row row_of(const ReplicaState& state, std::uint32_t phase, const std::set<std::uint64_t>& indexes) {
   Row row{!state.is_up ? " (down)" : state.leads && phase == 5 ? " (leads)" : ""};
-  for (const std::uint64_t place : places) {
-    const auto entry = state.log.find(place);
+  for (const std::uint64_t index : indexes) {
+    const auto entry = state.log.find(index);
     row.push_back(entry == state.log.end()
                       ? "-"
                       : text_with_ballot(entry->second) + (entry->second.is_final ? " *" : ""));
@@ -104,14 +104,14 @@ std::string table_of(const std::vector<Row>& rows) {
 std::string two_final_entries(const LessonRun& run, std::uint32_t phase) {
   std::map<std::uint64_t, std::pair<std::uint32_t, LogEntry>> finals;
   for (const StateChange& change : run.changes) {
-    for (const auto& [place, entry] : change.state.log) {
+    for (const auto& [index, entry] : change.state.log) {
       if (!entry.is_final) {
         continue;
       }
-      const auto& [node, first] = finals.try_emplace(place, change.node, entry).first->second;
+      const auto& [node, first] = finals.try_emplace(index, change.node, entry).first->second;
       if (first != entry) {
         return fmt::format("In {}, node {} has `{}` as {}, and later node {} has `{}` as {}.",
-                           place_name(phase, place), node, text_of(first), final_word(phase),
+                           index_name(phase, index), node, text_of(first), final_word(phase),
                            change.node, text_of(entry), final_word(phase));
       }
     }
@@ -140,8 +140,8 @@ std::string answered_text(const sim::Operation& operation) {
                      result_text(operation));
 }
 
-/// The checker's piece leaves out answers that its proof does not need, so the history has the
-/// words.
+/// The checker's counterexample leaves out answers that its proof does not need, so the history has
+/// the words.
 std::string impossible_answers(const LessonRun& run) {
   const sim::CheckResult result = sim::check_history(run.history);
   const auto text_of_own = [&run](const sim::Operation& operation) {
@@ -151,7 +151,7 @@ std::string impossible_answers(const LessonRun& run) {
   return result.verdict != sim::Verdict::not_linearizable
              ? ""
              : "No single store could give these answers: " +
-                   joined(transformed(result.piece, text_of_own), "; ") + ".";
+                   joined(transformed(result.counterexample, text_of_own), "; ") + ".";
 }
 
 /// Counts the terms in which several candidates ran, since the last election that one has won.
@@ -198,11 +198,11 @@ std::string result_text(const sim::Operation& operation) {
 std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros before) {
   States states = states_before(run, before);
   shorten_entries(run, states);
-  const std::set<std::uint64_t> places = places_in(states);
+  const std::set<std::uint64_t> indexes = indexes_in(states);
   std::vector<Row> rows;
   std::vector<std::vector<std::uint32_t>> nodes;  // of each row
   for (const auto& [node, state] : states) {
-    const Row row = row_of(state, phase, places);
+    const Row row = row_of(state, phase, indexes);
     const auto index = static_cast<std::size_t>(std::ranges::find(rows, row) - rows.begin());
     if (index == rows.size()) {
       rows.push_back(row);
@@ -214,8 +214,8 @@ std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros b
     rows[row].front().insert(0, joined(nodes[row], " "));
   }
   Row head{"node"};
-  for (const std::uint64_t place : places) {
-    head.push_back(place_name(phase, place));
+  for (const std::uint64_t index : indexes) {
+    head.push_back(index_name(phase, index));
   }
   if (phase == 3) {
     head.emplace_back("locked");
@@ -230,8 +230,8 @@ std::string entries_text(const LessonRun& run, std::uint32_t node, logs::Micros 
   States states = states_before(run, before);
   shorten_entries(run, states);
   std::vector<std::string> texts;
-  for (std::uint64_t place = first; place <= last; ++place) {
-    const auto entry = states[node].log.find(place);
+  for (std::uint64_t index = first; index <= last; ++index) {
+    const auto entry = states[node].log.find(index);
     if (entry == states[node].log.end()) {
       return {};
     }
@@ -243,7 +243,7 @@ std::string entries_text(const LessonRun& run, std::uint32_t node, logs::Micros 
 std::string open_entries_text(const LessonRun& run, std::uint32_t node, logs::Micros before) {
   States states = states_before(run, before);
   std::vector<std::string> texts;
-  for (const auto& [place, entry] : states[node].log) {
+  for (const auto& [index, entry] : states[node].log) {
     if (!entry.is_final) {
       texts.push_back(text_with_ballot(entry));
     }

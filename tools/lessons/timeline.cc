@@ -142,13 +142,13 @@ void Timeline::add_scene(const logs::Scene& scene) {
 void Timeline::add_decisions(logs::RunLog& log) {
   std::map<std::uint32_t, std::uint64_t> decided;  // by leader
   for (const logs::Step& step : log.take_until(INT64_MAX)) {
-    log.see(step);
+    log.observe(step);
     if (step.duty == logs::Duty::leads) {
       decided[step.node] = number_in(step, step.phase == 4 ? "chosen" : "commit");
     } else if (step.duty == logs::Duty::decides) {
       const bool aborts = field_of(step, "decision") == "abort";
       logs::Claim claim = claim_of(aborts ? Fact::abort : Fact::decision, step, logs::Role::leader);
-      claim.last = places_in(step).last;
+      claim.last = indexes_in(step).last;
       claim.first = std::exchange(decided[step.node], claim.last) + 1;
       add_claim(claim);
     }
@@ -171,12 +171,12 @@ void Timeline::add_messages() {
     const bool is_news =
         each.topic != logs::StepTopic::idle && each.kind != logs::MessageKind::inquire &&
         (each.round.empty() ||
-         !seen.contains({each.from, each.to, each.kind, each.round, each.places.last}));
+         !seen.contains({each.from, each.to, each.kind, each.round, each.indexes.last}));
     if (is_news || !each.arrived_at) {
       add_claim(claim);
     }
     if (each.arrived_at) {
-      seen.emplace(each.from, each.to, each.kind, each.round, each.places.last);
+      seen.emplace(each.from, each.to, each.kind, each.round, each.indexes.last);
     }
   }
 }

@@ -168,7 +168,7 @@ void declare_record(host::Flags& flags, Settings& settings) {
   flags.add("--swaps", plan.mix.swaps_percent, {0, 100}, "recorded: percent of CAS");
   flags.add("--readers", plan.readers, {0, load::clients_max},
             "recorded: how many clients only read, so that writes never delay them");
-  flags.add("--attempt-timeout", plan.attempt_patience,
+  flags.add("--attempt-timeout", plan.attempt_timeout,
             "recorded: after this time the operation is sent to the next target, until --timeout");
   flags.add_switch("--read-back", plan.read_back,
                    "recorded: at the end read every key from every target");
@@ -179,7 +179,7 @@ void declare_record(host::Flags& flags, Settings& settings) {
 
 void declare_rest(host::Flags& flags, Settings& settings) {
   flags.topic("Timeouts");
-  flags.add("--timeout", settings.plan.patience,
+  flags.add("--timeout", settings.plan.timeout,
             "how long to wait for answers after the end; UDP: for each");
   flags.add("--retransmit-after", settings.plan.retransmit_after,
             "UDP: when to repeat a request without an answer; without IDs, the waits double");
@@ -296,7 +296,7 @@ int play_connections(const Settings& settings) {
                                   .connections = std::max(settings.idle, settings.accepts),
                                   .at_once = settings.plan.clients,
                                   .seconds = settings.plan.seconds,
-                                  .patience = settings.plan.patience};
+                                  .timeout = settings.plan.timeout};
   JsonObject json;
   json.add("target", to_text(plan.target)).add("connections", plan.connections);
   const auto measured = [&] { add_memory(json, settings, before); };
@@ -338,7 +338,7 @@ int bench_command(int argc, const char* const* argv) {
   }
   settings.plan.access = std::move(*access);
   host::raise_descriptor_limit();
-  sim::allow_after_interrupt(settings.plan.patience);
+  sim::allow_after_interrupt(settings.plan.timeout);
   return settings.idle + settings.accepts > 0 ? play_connections(settings) : play(settings);
 }
 

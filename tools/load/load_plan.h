@@ -30,13 +30,13 @@ struct Plan {
   std::uint64_t requests_max = UINT64_MAX;
   std::uint64_t rate = 0;  // per second, over all clients; 0: closed loop
   /// For answers after the end, and for filling the store.
-  Duration patience = std::chrono::seconds{5};
+  Duration timeout = std::chrono::seconds{5};
   Duration retransmit_after = std::chrono::milliseconds{200};  // UDP
 
   /// Not empty: makes a recorded run (see load_record.h) with this history file.
   std::string history;
   /// Recorded run: then the operation is retried.
-  Duration attempt_patience = std::chrono::seconds{1};
+  Duration attempt_timeout = std::chrono::seconds{1};
   bool read_back = false;     // recorded run: at the end, read all keys from each target
   std::uint32_t readers = 0;  // recorded run: how many clients only read
 

@@ -213,14 +213,14 @@ void RecordLoad::begin_common(Client& client, Moment due, Moment now) {
   ++busy_;
   client.due = due;
   client.attempts = 0;
-  client.give_up_at = now + plan_.patience;
+  client.give_up_at = now + plan_.timeout;
   attempt(client, now);
 }
 
 void RecordLoad::attempt(Client& client, Moment now) {
   ++client.attempts;
   outcome_.retransmissions += client.attempts > 1 ? 1 : 0;
-  client.deadline = std::min(now + plan_.attempt_patience, client.give_up_at);
+  client.deadline = std::min(now + plan_.attempt_timeout, client.give_up_at);
   if (rpc_) {
     client.step = Step::asked;
     return rpc_->start(index_of(client), client.target, client.trial.command());
@@ -436,10 +436,10 @@ void RecordLoad::on_tick(Moment now) {
       fail_attempt(client, "no answer in time", now);
     }
   }
-  tell_progress(now);
+  report_progress(now);
 }
 
-void RecordLoad::tell_progress(Moment now) {
+void RecordLoad::report_progress(Moment now) {
   if (plan_.progress && now >= progress_at_) {
     outcome_.seconds = seconds_between(begun_, now);
     plan_.progress(outcome_);

@@ -102,7 +102,7 @@ class RecordLoad final : public Load {
   void finish(Client& client, Moment now);
   void count(const Client& client, Moment now);
   void on_tick(Moment now);
-  void tell_progress(Moment now);
+  void report_progress(Moment now);
   Index index_of(const Client& client) const;
   bool tcp() const { return plan_.target.transport == Transport::tcp; }
 

@@ -42,8 +42,8 @@ void Exchange::end_one() {
 
 namespace {
 
-ByteView pieces(const Bytes& bytes, const std::vector<std::size_t>& ends, std::size_t first,
-                std::size_t count) {
+ByteView slice(const Bytes& bytes, const std::vector<std::size_t>& ends, std::size_t first,
+               std::size_t count) {
   const std::size_t begin = first == 0 ? 0 : ends[first - 1];
   const std::size_t end = first + count == 0 ? 0 : ends[first + count - 1];
   return ByteView{bytes}.substr(begin, end - begin);
@@ -52,22 +52,22 @@ ByteView pieces(const Bytes& bytes, const std::vector<std::size_t>& ends, std::s
 }  // namespace
 
 ByteView Batch::request(std::size_t i) const {
-  return pieces(exchange->requests, exchange->request_ends, first + i, 1);
+  return slice(exchange->requests, exchange->request_ends, first + i, 1);
 }
 
 ByteView Batch::answer(std::size_t i) const {
-  return pieces(exchange->answers, exchange->answer_ends, first + i, 1);
+  return slice(exchange->answers, exchange->answer_ends, first + i, 1);
 }
 
 ByteView Batch::requests() const {
-  return pieces(exchange->requests, exchange->request_ends, first, count);
+  return slice(exchange->requests, exchange->request_ends, first, count);
 }
 
 ByteView Batch::answers() const {
-  return pieces(exchange->answers, exchange->answer_ends, first, count);
+  return slice(exchange->answers, exchange->answer_ends, first, count);
 }
 
-void ClientState::note_wrong_answer(ByteView answer) {
+void ClientState::record_wrong_answer(ByteView answer) {
   wire::LineAnswer read;
   expired |= wire::parse_line_answer(answer.substr(0, answer.find_first_of("\r\n")), read) &&
              is_session_expired(read.reply);

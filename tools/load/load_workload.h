@@ -53,7 +53,7 @@ struct Mix {
   std::uint64_t seed = 1;
 };
 
-/// One client's position in the prepared requests, and room for its own batches.
+/// One client's position in the prepared requests, and buffers for its own batches.
 struct ClientState {
   std::string id;  // the first part of its request IDs
   std::uint64_t sequence = 0;
@@ -63,7 +63,7 @@ struct ClientState {
   bool expired = false;  // its next request begins a new session
 
   /// Call it with each wrong answer, which may say that the session has expired.
-  void note_wrong_answer(ByteView answer);
+  void record_wrong_answer(ByteView answer);
 };
 
 class Workload {

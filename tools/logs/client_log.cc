@@ -96,11 +96,11 @@ ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_v
   open.operation.verb = *verb;
   check_clock(asking, ended_.key(), at);
   const auto lone = lone_ends_.extract(ended_.key());
-  auto placed = open_.insert(std::move(ended_));
-  if (!placed.inserted) {
+  auto insertion = open_.insert(std::move(ended_));
+  if (!insertion.inserted) {
     // The client retried with the same ID. The later request line replaces the earlier line.
-    std::swap(placed.position->second, placed.node.mapped());
-    ended_ = std::move(placed.node);
+    std::swap(insertion.position->second, insertion.node.mapped());
+    ended_ = std::move(insertion.node);
   }
   return lone ? end(lone.mapped().at, lone.mapped().line, lone.mapped().fields) : Heard::nothing;
 }

@@ -28,9 +28,9 @@ std::size_t step_of(std::uint64_t nanoseconds) {
 /// latency.
 constexpr std::int64_t usual_latencies_max = 10;
 
-Micros least_outage_drawn(const load::Histogram& latency) {
+Micros drawn_outage_min_of(const load::Histogram& latency) {
   return std::clamp<Micros>(usual_latencies_max * latency.quantile(0.5).count() / 1000,
-                            OperationStats::drawn_outage_least, Standstills::outage_least);
+                            OperationStats::drawn_outage_min, Standstills::outage_min);
 }
 
 std::vector<Interval> union_of(std::vector<Interval> some, const std::vector<Interval>& more) {
@@ -140,7 +140,7 @@ void Standstills::visit_gap(const Interval& gap, Take take) const {
     if (nobody_came) {
       return take(Interval{begin, at});
     }
-    if (next - at >= outage_least) {
+    if (next - at >= outage_min) {
       take(Interval{begin, at});
       begin = next;
     }
@@ -195,7 +195,7 @@ std::vector<Interval> Standstills::asked_within(const Interval& span) const {
   bool still_waits = false;  // a client still waits for an operation that never ended
   for (Micros at = open_.first_from(span.begin); at <= span.end;
        at = open_.first_from(at + open_.precision())) {
-    const bool continues = !asked.empty() && (at - asked.back().end < outage_least || still_waits);
+    const bool continues = !asked.empty() && (at - asked.back().end < outage_min || still_waits);
     if (!continues) {
       asked.push_back({at, at});
     }
@@ -260,7 +260,7 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   const bool good = is_good(operation.status);
   const Micros end = operation.end.value_or(operation.call);
   const auto& asked = sources_[source];
-  if (asked && (operation.call > asked->end + idle_least || end < asked->begin - idle_least)) {
+  if (asked && (operation.call > asked->end + idle_min || end < asked->begin - idle_min)) {
     source = sources_.size();
     begin_source();
   }
@@ -327,7 +327,7 @@ std::vector<WritesMeanwhile> OperationStats::writes_during(
   std::ranges::sort(writes, {}, call_of);
   std::vector<WritesMeanwhile> found;
   for (const Interval& time : times) {
-    const Micros margin = std::min(outage_least, time.end / 4 - time.begin / 4);
+    const Micros margin = std::min(outage_min, time.end / 4 - time.begin / 4);
     WritesMeanwhile& meanwhile = found.emplace_back(WritesMeanwhile::none_tried);
     for (auto write = std::ranges::lower_bound(writes, time.begin, {}, call_of);
          write != writes.end() && write->when.begin < time.end - margin; ++write) {
@@ -375,23 +375,23 @@ std::optional<Micros> OperationStats::without_writes() const {
     return std::nullopt;
   }
   const std::vector<Interval> served = served_spans();
-  return total_length(union_of(writes_.each_within(served, outage_least),
-                               changes_.each_within(served, outage_least)));
+  return total_length(
+      union_of(writes_.each_within(served, outage_min), changes_.each_within(served, outage_min)));
 }
 
 std::optional<Micros> OperationStats::without_reads() const {
   return asked_ > writes_asked_
-             ? std::optional{total_length(reads_.each_within(served_spans(), outage_least))}
+             ? std::optional{total_length(reads_.each_within(served_spans(), outage_min))}
              : std::nullopt;
 }
 
 std::vector<Interval> OperationStats::write_outages() const {
-  const Micros least = least_outage_drawn(write_latency_);
+  const Micros least = drawn_outage_min_of(write_latency_);
   return union_of(writes_.failures_within(spans(), least), changes_.each_within(spans(), least));
 }
 
 std::vector<Interval> OperationStats::read_outages() const {
-  return reads_.failures_within(spans(), least_outage_drawn(read_latency_));
+  return reads_.failures_within(spans(), drawn_outage_min_of(read_latency_));
 }
 
 }  // namespace kv::logs

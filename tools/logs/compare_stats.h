@@ -49,7 +49,7 @@ class Moments {
 class Series {
  public:
   static constexpr std::size_t buckets_max = 1200;
-  static constexpr Micros width_least = 50'000;
+  static constexpr Micros width_min = 50'000;
   static constexpr std::size_t latency_steps = 72;  // three steps for each doubling, from 1 us on
 
   struct Bucket {
@@ -79,7 +79,7 @@ class Series {
  private:
   void widen();
 
-  Micros width_ = width_least;
+  Micros width_ = width_min;
   std::map<std::int64_t, Bucket> buckets_;
 };
 
@@ -105,7 +105,7 @@ class Standstills {
  public:
   /// Standstills shorter than this are left out of the total time without service. A pause between
   /// a client's requests that is shorter than this counts as waiting.
-  static constexpr Micros outage_least = 250'000;
+  static constexpr Micros outage_min = 250'000;
   /// If an operation lasts longer than this (an hour), only its last hour counts as waiting.
   static constexpr Micros open_max = 3'600'000'000;
 
@@ -119,7 +119,7 @@ class Standstills {
   /// requests, however quickly they failed. Two failures with no success between them are joined
   /// into one interval.
   std::vector<Interval> failures_within(const std::vector<Interval>& spans, Micros least) const;
-  /// Returns the times in `span` in which clients waited, or paused for less than `outage_least`.
+  /// Returns the times in `span` in which clients waited, or paused for less than `outage_min`.
   std::vector<Interval> asked_within(const Interval& span) const;
 
  private:
@@ -138,9 +138,9 @@ enum class WritesMeanwhile : std::uint8_t { none_tried, failed, acknowledged };
 
 class OperationStats {
  public:
-  static constexpr Micros outage_least = Standstills::outage_least;
+  static constexpr Micros outage_min = Standstills::outage_min;
   /// The report's chart draws only outages that last at least this long.
-  static constexpr Micros drawn_outage_least = Series::width_least;
+  static constexpr Micros drawn_outage_min = Series::width_min;
   /// When the sample of writes reaches this size, every second write is dropped from it.
   static constexpr std::size_t sampled_writes_max = 100'000;
 
@@ -148,7 +148,7 @@ class OperationStats {
 
   /// If a source of operations (such as a client's log) has no request for this long, its clients
   /// count as idle. Such a pause then lowers no rate, and is no part of an outage.
-  static constexpr Micros idle_least = 10'000'000;
+  static constexpr Micros idle_min = 10'000'000;
 
   /// Starts a new source of operations, for example another file.
   void begin_source() { sources_.emplace_back(); }

@@ -121,8 +121,8 @@ class Node {
                                              .directory = data_,
                                              .journal_id = random.next(),
                                              .segment_bytes = 1024 * 1024,
-                                             .patience = request_timeout,
-                                             .drain_patience = request_timeout,
+                                             .request_timeout = request_timeout,
+                                             .drain_timeout = request_timeout,
                                              .serving = program_.serving});
     if (!started) {
       return started.error();

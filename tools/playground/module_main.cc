@@ -76,11 +76,11 @@ EXPORT(end_fault) bool end_fault(std::uint32_t number, double at) {
   return report(run->end_fault(number, micros(at)));
 }
 
-/// Output: the events since the last call, if `tell`.
-EXPORT(run_until) void run_until(double at, bool tell) {
+/// Output: the events since the last call, if `with_events`.
+EXPORT(run_until) void run_until(double at, bool with_events) {
   run->run_until(micros(at));
   output.clear();
-  if (tell) {
+  if (with_events) {
     output = run->events();
   }
   run->forget_events();

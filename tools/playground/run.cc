@@ -48,7 +48,7 @@ class Run::Watched final : public sim::Protocol {
   }
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
-    run_.see(stepped, replicas[stepped.value - 1]);
+    run_.observe(stepped, replicas[stepped.value - 1]);
     return protocol_->check(replicas, stepped);
   }
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
@@ -56,7 +56,7 @@ class Run::Watched final : public sim::Protocol {
   }
   bool may_lose_disk(NodeId node) override { return protocol_->may_lose_disk(node); }
   void scale_down(std::size_t factor) override { protocol_->scale_down(factor); }
-  void note_at_least(Level level) override { protocol_->note_at_least(level); }
+  void set_log_level(Level level) override { protocol_->set_log_level(level); }
 
  private:
   Run& run_;
@@ -213,7 +213,7 @@ void Run::asks(Instant at, std::uint32_t asked, NodeId node) {
   report(event_at(at, "ask")("asked", asked)("node", node.value));
 }
 
-void Run::see_timer(NodeId node, const Replica* replica) {
+void Run::on_timer(NodeId node, const Replica* replica) {
   const Instant local = replica == nullptr ? never : view_->election_at(*replica);
   if (local == std::exchange(timers_[node.value - 1], local)) {
     return;
@@ -223,8 +223,8 @@ void Run::see_timer(NodeId node, const Replica* replica) {
   report(event_at(simulator_->now(), "timer")("node", node.value)("due", due));
 }
 
-void Run::see(NodeId node, const Replica* replica) {
-  see_timer(node, replica);
+void Run::observe(NodeId node, const Replica* replica) {
+  on_timer(node, replica);
   wire::JsonObject shown;
   shown("node", node.value)("up", replica != nullptr);
   if (replica != nullptr) {

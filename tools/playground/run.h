@@ -69,8 +69,8 @@ class Run final : private sim::NoteSink {
   void strikes(Instant at, std::uint32_t fault, NodeId node, bool begins) override;
   void cuts(Instant at, std::uint32_t fault, sim::Link link, bool begins) override;
   void asks(Instant at, std::uint32_t asked, NodeId node) override;
-  void see_timer(NodeId node, const Replica* replica);
-  void see(NodeId node, const Replica* replica);
+  void on_timer(NodeId node, const Replica* replica);
+  void observe(NodeId node, const Replica* replica);
   void know_key(const std::string& key);
   void report(const wire::JsonObject& event);
   Result<> admit(const sim::Scenario& added) const;

@@ -35,7 +35,7 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
     return temporary_objection(known.error().message);
   }
   for (const Probe& other : view.others) {
-    if (other.status && other.status->standing == DiskStanding::member &&
+    if (other.status && other.status->state == DiskMemberState::member &&
         view.is_foreign(*other.status)) {
       return permanent_objection(other.address +
                                  " belongs to another cluster, unlike the other addresses: give "
@@ -183,7 +183,7 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
 std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
                                                const ClusterView& view) {
   const MemberView* const member = view.find(request.node);
-  if (member != nullptr && (member->is_member || member->standing == MemberStanding::joining)) {
+  if (member != nullptr && (member->is_member || member->state == MemberState::joining)) {
     return std::nullopt;
   }
   if (request.verb == ChangeVerb::replace) {
@@ -233,7 +233,7 @@ std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
         newcomer.address, status.phase, status.cluster, view.phase, view.name));
   }
   const MemberView* const member = view.is_member(request.node) ? view.find(request.node) : nullptr;
-  const bool has_member_disk = status.standing == DiskStanding::member;
+  const bool has_member_disk = status.state == DiskMemberState::member;
   const bool is_listed = member != nullptr && (member->listed_disk == status.disk ||
                                                (member->listed_disk == 0 && has_member_disk));
   if (view.is_foreign(status) || (has_member_disk && !is_listed)) {
@@ -278,7 +278,7 @@ bool shows_result(const MemberChange& change, const ClusterView& view) {
   const MemberView* const member = view.find(change.node);
   switch (change.verb) {
     case MemberVerb::add:
-      return member != nullptr && member->standing == MemberStanding::voter && member->answers() &&
+      return member != nullptr && member->state == MemberState::voter && member->answers() &&
              (change.address.empty() || member->address == change.address);
     case MemberVerb::remove:
       return view.is_known() && !view.is_member(change.node);

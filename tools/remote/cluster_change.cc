@@ -42,7 +42,7 @@ void count_as_stopped_if_damaged(NodeId node, ClusterView& view) {
 
 class ChangeRun {
  public:
-  ChangeRun(ClusterClient& client, ChangeRequest request, const Tell& print_line,
+  ChangeRun(ClusterClient& client, ChangeRequest request, const PrintLine& print_line,
             const OwnProcesses* own)
       : client_(client),
         request_(std::move(request)),
@@ -94,7 +94,7 @@ class ChangeRun {
 
   ClusterClient& client_;
   ChangeRequest request_;
-  const Tell& print_line_;
+  const PrintLine& print_line_;
   const OwnProcesses* const own_;
   Instant deadline_;
   ClusterView view_;
@@ -526,9 +526,9 @@ void ChangeRun::print_result() {
 
 }  // namespace
 
-ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request, const Tell& tell,
-                             const OwnProcesses* own) {
-  return ChangeRun{client, request, tell, own}.run();
+ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request,
+                             const PrintLine& print_line, const OwnProcesses* own) {
+  return ChangeRun{client, request, print_line, own}.run();
 }
 
 }  // namespace kv::remote

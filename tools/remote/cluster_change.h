@@ -51,13 +51,13 @@ struct ChangeOutcome {
 };
 
 /// A callback that shows the user one line about the change's progress.
-using Tell = std::function<void(const std::string& line)>;
+using PrintLine = std::function<void(const std::string& line)>;
 
 /// Blocks until the change has ended. `own` is null unless the caller runs the replicas itself. If
 /// the request sets a timeout, the change waits that long for a temporary objection to go away.
 /// With `own` it also waits for the whole timeout, because the objection may come from an injected
 /// fault that will soon end.
-ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request, const Tell& tell,
-                             const OwnProcesses* own = nullptr);
+ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request,
+                             const PrintLine& print_line, const OwnProcesses* own = nullptr);
 
 }  // namespace kv::remote

@@ -53,7 +53,7 @@ class RpcClusterClient final : public ClusterClient {
       : options_(std::move(options)), rpc_options_(std::move(rpc_options)) {
     rpc_options_.loop = std::make_shared<rpc::RpcLoop>(RpcClient::Drive::caller, Duration{});
     rpc_options_.drive = RpcClient::Drive::caller;
-    rpc_options_.connect_patience = options_.answer_timeout;
+    rpc_options_.connect_timeout = options_.answer_timeout;
   }
 
   ClusterView survey() override;

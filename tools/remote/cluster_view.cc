@@ -26,7 +26,7 @@ std::optional<double> finite_number_in(const std::string& text) {
 }
 
 bool runs_on_member_disk(const ServerStatus& status) {
-  return status.standing == DiskStanding::member;
+  return status.state == DiskMemberState::member;
 }
 
 bool claims_to_lead(const ServerStatus& status) {
@@ -80,7 +80,7 @@ const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterV
       probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
       [](const ServerStatus& status) {
         return std::tuple{runs_on_member_disk(status), status.committed.version,
-                          status.standing != DiskStanding::waiting, claims_to_lead(status)};
+                          status.state != DiskMemberState::waiting, claims_to_lead(status)};
       });
   check(source != nullptr);
   return *source;
@@ -137,10 +137,9 @@ void list_members(const std::vector<Probe>& probes, const ServerStatus& source, 
     const std::string connected = fmt::format("peer_connected{{peer=\"{}\"}}", listed.node.value);
     MemberView member{.node = listed.node,
                       .address = listed.address,
-                      .standing = listed.standing,
-                      .is_member = committed != nullptr ||
-                                   listed.standing == MemberStanding::voter ||
-                                   listed.standing == MemberStanding::learner,
+                      .state = listed.state,
+                      .is_member = committed != nullptr || listed.state == MemberState::voter ||
+                                   listed.state == MemberState::learner,
                       .listed_disk = committed == nullptr ? 0 : committed->disk,
                       .is_connected = metric_of(source, connected).value_or(0) != 0};
     member.probe = probe_of_member(member, probes, view, source);
@@ -200,7 +199,7 @@ void compare_clocks(ClusterView& view) {
 }  // namespace
 
 bool MemberView::is_refused() const {
-  return probe.status && (probe.status->standing == DiskStanding::waiting ||
+  return probe.status && (probe.status->state == DiskMemberState::waiting ||
                           (listed_disk != 0 && probe.status->disk != listed_disk));
 }
 
@@ -282,7 +281,7 @@ Result<> ClusterView::check_one_cluster() const {
 
 Result<> ClusterView::check_founders() const {
   const auto is_founding = [](const MemberView& member) {
-    return member.answers() && member.probe.status->standing == DiskStanding::founding;
+    return member.answers() && member.probe.status->state == DiskMemberState::founding;
   };
   const auto refused = std::ranges::find_if(
       members, [](const MemberView& member) { return member.is_member && member.is_refused(); });

@@ -38,7 +38,7 @@ struct Probe {
 struct MemberView {
   NodeId node;
   std::string address;  // the address in the member list; may be empty
-  MemberStanding standing = MemberStanding::voter;
+  MemberState state = MemberState::voter;
   bool is_member = false;         // false if the node is still being added, or has left
   std::uint64_t listed_disk = 0;  // the disk ID in the member list; 0 if it is unknown
   Probe probe;
@@ -47,7 +47,7 @@ struct MemberView {
   /// The replica that supplied the member list has a connection to this member.
   bool is_connected = false;
 
-  bool votes() const { return is_member && standing != MemberStanding::learner; }
+  bool votes() const { return is_member && state != MemberState::learner; }
   /// Whether the node answers, but the cluster does not accept its data directory: the directory is
   /// new, or its disk ID differs from the one in the member list.
   bool is_refused() const;

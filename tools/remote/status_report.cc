@@ -79,7 +79,7 @@ TableRow cells_of(const MemberView& member, const ClusterView& view) {
   return {std::to_string(member.node.value),
           shown_address(member),
           std::string{view.role_of(member)},
-          std::string{name_of(member.standing)},
+          std::string{name_of(member.state)},
           status != nullptr ? health : "",
           count(lag_of(member, view)),
           count(count_at(member, "store_items")),
@@ -125,7 +125,7 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   // then. So don't advise `replace`.
   if (member.is_refused() && view.id == 0) {
     text = member.why_missing() + "\n";
-  } else if (member.is_refused() && member.probe.status->standing == DiskStanding::founding) {
+  } else if (member.is_refused() && member.probe.status->state == DiskMemberState::founding) {
     text = fmt::format(
         "{} waits to found another cluster, as after a restore. To keep the running cluster, start "
         "that node on an empty directory with --join, and run `replace {}`\n",
@@ -134,8 +134,7 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
     text = fmt::format("{}: run `replace {}` to make it a member on that disk\n",
                        member.why_missing(), member.node.value);
   } else if (!member.is_member) {
-    text =
-        node + (member.standing == MemberStanding::joining ? " is being added\n" : " has left\n");
+    text = node + (member.state == MemberState::joining ? " is being added\n" : " has left\n");
   } else if (const auto problem = problem_of(member)) {
     text = fmt::format("{} is unhealthy: {}\n", node, *problem);
   }
@@ -200,7 +199,7 @@ wire::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   json.add("node", member.node.value);
   add_text_or_null(json, "address", shown_address(member));
   json.add("role", view.role_of(member))
-      .add("standing", name_of(member.standing))
+      .add("standing", name_of(member.state))
       .add("answers", status != nullptr)
       .add("healthy", !problem);
   add_text_or_null(json, "why", problem.value_or(""));

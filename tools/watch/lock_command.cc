@@ -21,7 +21,7 @@ namespace kv::tools {
 namespace {
 
 constexpr const char* program = "quintet lock";
-constexpr Duration life_least = std::chrono::milliseconds{300};
+constexpr Duration life_min = std::chrono::milliseconds{300};
 constexpr Duration life_max = std::chrono::hours{24};
 
 struct Settings {
@@ -36,7 +36,7 @@ Result<> check_settings(const Settings& settings) {
   if (settings.names.size() != 1 || settings.names[0].empty() || settings.command.empty()) {
     return Error{"give a name, two dashes and a command: quintet lock NAME -- COMMAND..."};
   }
-  return settings.life < life_least || settings.life > life_max
+  return settings.life < life_min || settings.life > life_max
              ? Error{"--ttl must be between 300ms and 24h"}
              : Result<>{};
 }

@@ -94,7 +94,7 @@ std::uint64_t whole_ms(Duration span) {
 LockQueue::LockQueue(StoreCalls& store, const std::string& lock_name, Duration life)
     : store_(store), key_(queue_key_of(lock_name)), life_(life) {}
 
-void LockQueue::note_position(Revision revision) {
+void LockQueue::set_position(Revision revision) {
   recent_ = revision;
   recent_until_ = host::run_now() + history_span;
 }
@@ -164,7 +164,7 @@ Reply LockQueue::write_place(std::vector<Guard> guards) {
   has_place_ = true;
   ahead_at_join_ = ahead_;
   list_revision_ = joined_at_ = joined.revision;
-  note_position(joined.revision);
+  set_position(joined.revision);
   return renew_if_due();
 }
 

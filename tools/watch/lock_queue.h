@@ -32,7 +32,7 @@ class LockQueue {
   bool has_place() const { return has_place_; }
 
   /// Tells it the position of a watch of key() that has just begun. That saves join() a try.
-  void note_position(Revision revision);
+  void set_position(Revision revision);
   /// Reads the list. All its waiters are ahead then. `not_found`: there is no list.
   Reply read();
   /// Takes a place behind them, and behind all who have joined since. Call keep_place() next. After

@@ -37,9 +37,9 @@ class StoreCalls::Attempts {
         until_(now + plan.wait + plan.timeout),
         due_(store.clients_.size(), now) {
     // Twice the usual latency is suspicious. But the last server needs its share of the timeout.
-    constexpr Duration delay_least = std::chrono::milliseconds{100};
+    constexpr Duration delay_min = std::chrono::milliseconds{100};
     const Duration delay =
-        std::min(std::max(delay_least, 2 * store.latency_), plan.timeout / (std::ssize(due_) + 1));
+        std::min(std::max(delay_min, 2 * store.latency_), plan.timeout / (std::ssize(due_) + 1));
     for (std::size_t turn = 1; turn < due_.size(); ++turn) {
       due_[turn] = now + plan.wait + delay * static_cast<int>(turn);
     }
@@ -85,11 +85,11 @@ class StoreCalls::Attempts {
 
   void start(std::size_t turn, Instant now) {
     const bool is_first = numbers_.empty();
-    const auto note = [ended = ended_, turn, now](rpc::CallResult&& result) {
+    const auto on_result = [ended = ended_, turn, now](rpc::CallResult&& result) {
       ended->push_back({turn, now, std::move(result)});
     };
     numbers_.emplace_back(
-        turn, client(turn).call(is_first ? plan_.first : plan_.later, until_ - now, note));
+        turn, client(turn).call(is_first ? plan_.first : plan_.later, until_ - now, on_result));
     // A silent server is asked again: it may have passed the request to a leader that has died.
     due_[turn] = now + (is_first ? plan_.wait : Duration{}) + plan_.timeout / 2;
     servers_asked_ = std::max(servers_asked_, turn + 1);

@@ -78,7 +78,7 @@ Reply StoreLock::watch_once_a_connection(const Interrupted& interrupted) {
   }
   const WatchReply now = store_.watch({.key = queue_->key()}, interrupted);
   if (now.status == Status::ok) {
-    queue_->note_position(now.position.revision);
+    queue_->set_position(now.position.revision);
   }
   connections_at_watch_ = now.status == Status::ok ? store_.connections() : 0;
   return {.status = now.status, .why = now.why};

@@ -35,7 +35,7 @@ class LogEvents final : public client::EventSink {
     writer_.flush();
   }
   /// Writes to standard error, so that a script still reads one line for each operation.
-  void tell(std::string_view text) override { host::print_message(program_, text); }
+  void report(std::string_view text) override { host::print_message(program_, text); }
 
  private:
   host::LogWriter writer_;
@@ -137,11 +137,11 @@ Result<std::vector<ServerAddresses>> look_up(const std::vector<host::Endpoint>& 
   return found;
 }
 
-void tell_failed_look_up(const std::vector<ServerAddresses>& servers, client::EventSink& events) {
+void report_failed_look_up(const std::vector<ServerAddresses>& servers, client::EventSink& events) {
   const auto last =
       std::find_if(servers.rbegin(), servers.rend(), std::mem_fn(&ServerAddresses::has_failed));
   if (last != servers.rend()) {
-    events.tell(last->why() + "; the other servers are used");
+    events.report(last->why() + "; the other servers are used");
   }
 }
 

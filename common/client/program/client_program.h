@@ -55,7 +55,7 @@ Result<std::vector<ServerAddresses>> look_up(const std::vector<host::Endpoint>& 
                                              int socket_type, const SetupLimit& limit);
 
 /// Tells the user if a look-up has failed.
-void tell_failed_look_up(const std::vector<ServerAddresses>& servers, client::EventSink& events);
+void report_failed_look_up(const std::vector<ServerAddresses>& servers, client::EventSink& events);
 
 /// Returns the only transport, or a Failover over all. `waits_for_start` makes the Failover wait
 /// for servers to start.
@@ -72,7 +72,7 @@ TransportResult connect_sockets(const std::vector<host::Endpoint>& servers, int 
   if (!found) {
     return found.error();
   }
-  tell_failed_look_up(*found, events);
+  report_failed_look_up(*found, events);
   std::vector<std::unique_ptr<client::Transport>> transports;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     transports.push_back(std::make_unique<SocketTransport>(

@@ -164,7 +164,7 @@ Conversation::Listening Listener::listen(wire::RespWriter& out, Owner& owner,
                                          Conversation::Urgency urgency) {
   using enum Conversation::Listening;
   if (change_) {
-    return go_on(out, owner);
+    return resume(out, owner);
   }
   // Otherwise a steady publisher would leave no room for the next command.
   if (std::exchange(is_behind_, false) && urgency.has_input) {
@@ -173,7 +173,7 @@ Conversation::Listening Listener::listen(wire::RespWriter& out, Owner& owner,
     return is_lost;
   }
   if (!watch_) {
-    return lets_go_on;
+    return lets_continue;
   }
   const Instant now = owner.runner().loop().now();
   const std::optional<WatchReply> reply = watch_->poll(urgency.may_wait && now < waits_until_);
@@ -183,14 +183,15 @@ Conversation::Listening Listener::listen(wire::RespWriter& out, Owner& owner,
   }
   watch_.reset();
   answer_watch(*reply, out);
-  return lets_go_on;
+  return lets_continue;
 }
 
 /// False if the client would miss a message.
 bool Listener::push(wire::RespWriter& out, Owner& owner) {
   using Found = ChangeFeed::Reader::Found;
-  const Found found =
-      subscriber_ ? subscriber_->push(out, [&owner] { return owner.has_room(); }) : Found::end;
+  const Found found = subscriber_
+                          ? subscriber_->push(out, [&owner] { return owner.has_output_space(); })
+                          : Found::end;
   is_behind_ = found == Found::more;
   if (is_behind_) {
     owner.waker()();
@@ -205,7 +206,7 @@ bool Listener::push(wire::RespWriter& out, Owner& owner) {
 
 // --- a change of the subscriptions ---------------------------------------------------------------
 
-Conversation::Listening Listener::go_on(wire::RespWriter& out, Owner& owner) {
+Conversation::Listening Listener::resume(wire::RespWriter& out, Owner& owner) {
   using enum Conversation::Listening;
   using Step = Request::Step;
   Request& request = *change_;
@@ -238,7 +239,7 @@ Conversation::Listening Listener::go_on(wire::RespWriter& out, Owner& owner) {
   }
   out.out() += request.answer;
   change_.reset();
-  return push(out, owner) ? lets_go_on : is_lost;
+  return push(out, owner) ? lets_continue : is_lost;
 }
 
 /// Returns whether the barrier is passed. If it fails for good, it sets the next step.

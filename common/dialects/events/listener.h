@@ -66,7 +66,7 @@ class Listener {
 
   void begin_watch(Call& call, Owner& owner);
   bool changes_nothing(bool subscribes, Subscription kind, Subscriber::NameList names) const;
-  Conversation::Listening go_on(wire::RespWriter& out, Owner& owner);
+  Conversation::Listening resume(wire::RespWriter& out, Owner& owner);
   bool read(Owner& owner);
   void change_subscriptions(Owner& owner);
   bool push(wire::RespWriter& out, Owner& owner);

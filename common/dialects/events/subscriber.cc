@@ -92,7 +92,7 @@ void Subscriber::subscribe(Subscription kind, NameList names, wire::RespWriter& 
     return out.error("ERR channels and patterns have up to 4096 bytes, and 4194304 in all");
   }
   static_assert(SubscriberCounts::own_bytes_max == 268435456);
-  if (more_bytes > 0 && !channels_.counts().has_room(more_bytes)) {
+  if (more_bytes > 0 && !channels_.counts().has_budget_for(more_bytes)) {
     return out.error("ERR the channels and patterns of one replica have up to 268435456 bytes");
   }
   for (const ByteView name : names) {
@@ -189,7 +189,7 @@ bool Subscriber::needs(const ChangeView& change) const {
 }
 
 ChangeFeed::Reader::Found Subscriber::push(wire::RespWriter& out,
-                                           const std::function<bool()>& has_room) {
+                                           const std::function<bool()>& has_output_space) {
   constexpr std::size_t matches_enough = 64 * 1024;  // then the thread's other clients have a turn
   if (switches_) {
     for (const Sentinels::Reader::Message& message : switches_->take()) {
@@ -208,7 +208,7 @@ ChangeFeed::Reader::Found Subscriber::push(wire::RespWriter& out,
     last = change.position.revision;
     has_missed_ = has_missed_ || budget.is_refused();
     matches += patterns_.empty() ? 0 : bytes_ / name_overhead_bytes * (1 + change.key.size() / 16);
-    return !has_missed_ && matches < matches_enough && has_room();
+    return !has_missed_ && matches < matches_enough && has_output_space();
   });
   // A steady publisher keeps the end away. But a change above the mark came after all that the feed
   // had then, also in phase 3.

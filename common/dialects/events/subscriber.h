@@ -60,9 +60,10 @@ class Subscriber {
     switches_.emplace(sentinels, std::move(client), std::move(wake));
   }
 
-  /// Writes messages while `has_room`. After `gap` or `suspended` the client would miss some. The
-  /// same holds if its patterns take too long.
-  ChangeFeed::Reader::Found push(wire::RespWriter& out, const std::function<bool()>& has_room);
+  /// Writes messages while `has_output_space`. After `gap` or `suspended` the client would miss
+  /// some. The same holds if its patterns take too long.
+  ChangeFeed::Reader::Found push(wire::RespWriter& out,
+                                 const std::function<bool()>& has_output_space);
   /// Notes how far the feed is at the next push().
   void set_mark() { mark_.reset(); }
   /// Whether push() has written all messages up to there.

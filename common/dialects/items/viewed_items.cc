@@ -87,7 +87,7 @@ void ViewedItems::list(const Scan& scan, Budget& budget, Listing& listing) {
   timeless.now_ms = 0;  // the store has its own
   const Bytes text = kv::command_of(timeless).value;
   // A count gets more expensive with every write of others, so it is made once.
-  if (const auto known = lists_.find(text); known != lists_.end() && scan.keys_most == 0) {
+  if (const auto known = lists_.find(text); known != lists_.end() && scan.keys_max == 0) {
     listing.items = known->second.items;
     return;
   }

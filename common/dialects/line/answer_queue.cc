@@ -137,7 +137,7 @@ void AnswerQueue::adapt_read_limit(std::size_t answer_bytes) {
       std::max(answer_bytes, longest_answer_bytes_ - longest_answer_bytes_ / decay);
   const std::size_t fitting =
       answer_bytes_wanted_ / std::max<std::size_t>(longest_answer_bytes_, 1);
-  reads_max_ = std::min(reads_max_ + 1, std::clamp(fitting, in_flight_least, in_flight_max));
+  reads_max_ = std::min(reads_max_ + 1, std::clamp(fitting, in_flight_min, in_flight_max));
 }
 
 void AnswerQueue::defer(std::uint64_t number) {
@@ -196,7 +196,7 @@ void AnswerQueue::resubmit_deferred(std::size_t space_bytes, const Resubmit& res
       --deferred_;
       ++unanswered_;
       Command command = waiting.command;  // a copy: an immediate answer destroys the original
-      resubmit(number, command, number == front ? Place::front : Place::behind);
+      resubmit(number, command, number == front ? Position::front : Position::behind);
     }
   }
 }

@@ -34,7 +34,7 @@ class AnswerQueue {
   static constexpr std::size_t in_flight_max = 256;
   /// If recent answers were long, fewer reads may wait, so that their answers together are not too
   /// large. This many may always wait.
-  static constexpr std::size_t in_flight_least = 2;
+  static constexpr std::size_t in_flight_min = 2;
   /// This many reads may wait while the length of answers is unknown. Each short answer allows one
   /// more, so the number doubles with each round.
   static constexpr std::size_t in_flight_first = 16;
@@ -52,7 +52,7 @@ class AnswerQueue {
   // --- when the next request may begin ---
 
   /// Call it before each LineConversation::feed(). A new order counts when the queue is empty.
-  void see_order(Service::Order order) { order_ = empty() ? order : order_; }
+  void set_order(Service::Order order) { order_ = empty() ? order : order_; }
   /// Answers to changes are short, so more changes may wait. Reads and changes never wait together.
   bool is_full() const {
     return !empty() &&
@@ -95,10 +95,10 @@ class AnswerQueue {
   bool needs_replies_in_order() const {
     return order_ != Service::Order::kept && !has_writes_in_flight_ && unanswered_ > 1;
   }
-  enum class Place : bool { front, behind };
+  enum class Position : bool { front, behind };
   /// An answer or defer() must follow. The get at the front must get its answer, so that the
   /// conversation makes progress.
-  using Resubmit = std::function<void(std::uint64_t number, Command& get, Place place)>;
+  using Resubmit = std::function<void(std::uint64_t number, Command& get, Position position)>;
   /// Submits deferred gets again, when all other answers are there: the first, and as many more as
   /// will probably have answers of at most `space_bytes` together.
   void resubmit_deferred(std::size_t space_bytes, const Resubmit& resubmit);

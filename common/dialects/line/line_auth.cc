@@ -67,11 +67,11 @@ LineConversation::Stop LineConversation::authenticate(const Turn& turn) {
     answer_before_auth(origin, std::nullopt, turn.out);
     password_ = nullptr;
     ++next_number_;
-    return go_on;
+    return keep_going;
   }
   answer_before_auth(origin, guess ? wire::password_wrong_why : wire::password_needed_why,
                      turn.out);
-  return guess || !is_whole ? finish(Ending::no_password) : go_on;
+  return guess || !is_whole ? finish(Ending::no_password) : keep_going;
 }
 
 /// Answers OK if there is no `refusal`. No earlier answer can be missing.

@@ -66,7 +66,7 @@ LineConversation::Stop LineConversation::serve_parsed(ByteView text, std::size_t
   } else {
     return finish(Ending::exit);
   }
-  return go_on;
+  return keep_going;
 }
 
 void LineConversation::submit(const Turn& turn) {
@@ -134,7 +134,7 @@ inline LineConversation::Stop LineConversation::serve_next(const Turn& turn) {
   if (queue_.is_full()) {
     return State::full;
   }
-  if (!turn.owner.may_go_on()) {
+  if (!turn.owner.may_continue()) {
     return State::paused;
   }
   if (next_number_ == 1 && (needs_auth() || begins_with_http())) {
@@ -152,7 +152,7 @@ inline LineConversation::Stop LineConversation::serve_plain_lines(const Turn& tu
     if (const std::size_t count = served.gets + served.puts; count > 0) {
       next_number_ += count;
       turn.owner.served(served);
-      return go_on;
+      return keep_going;
     }
   }
   const ByteView line{input_.unread().data(), turn.ahead.parse_next(turn.request)};
@@ -174,7 +174,7 @@ LineConversation::Stop LineConversation::wait_or_serve_batch(ByteView text, std:
   }
   input_.consume(bytes);
   serve_batch_line(text, turn);
-  return go_on;
+  return keep_going;
 }
 
 void LineConversation::append_answer(Bytes& out, const Command& command,

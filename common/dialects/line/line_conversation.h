@@ -101,7 +101,7 @@ class LineConversation {
   };
   /// What follows a request: feed() returns with a State, or goes on.
   using Stop = std::optional<State>;
-  static constexpr Stop go_on = std::nullopt;
+  static constexpr Stop keep_going = std::nullopt;
 
   Stop serve_line(const Turn& turn);
   Stop await_rest(const Turn& turn);

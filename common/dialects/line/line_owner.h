@@ -13,7 +13,7 @@ namespace kv::sockets {
 class LineOwner {
  public:
   /// The conversation asks before each request. False pauses it.
-  virtual bool may_go_on() = 0;
+  virtual bool may_continue() = 0;
   /// Executes a request. LineConversation::answer() must follow, at once or later.
   virtual void submit(std::uint64_t number, Command& command) = 0;
   /// Reports an invalid request of this length. It has its ERROR already.

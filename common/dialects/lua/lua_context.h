@@ -70,8 +70,8 @@ inline void spend(lua_State* lua, std::size_t work) {
   }
 }
 
-/// It does not return if the script has no room for so many more bytes.
-inline void need_room(lua_State* lua, std::size_t bytes) {
+/// It does not return if the script has no memory for so many more bytes.
+inline void need_memory(lua_State* lua, std::size_t bytes) {
   const LuaContext& context = context_of(lua);
   if (bytes > context.bytes_max || context.bytes > context.bytes_max - bytes) {
     stop_script(lua, why_script_is_too_large);
@@ -86,25 +86,25 @@ inline void push_string(lua_State* lua, ByteView bytes) {
   }
 }
 
-/// Whether the value at `place` is a whole number that a double holds exactly, but Lua's 14 digits
+/// Whether the value at `index` is a whole number that a double holds exactly, but Lua's 14 digits
 /// don't. A revision is one.
-bool is_long_integer(lua_State* lua, int place);
+bool is_long_integer(lua_State* lua, int index);
 /// Replaces such a number by a string with all its digits. Call it before Lua converts the value.
-void write_out_long_integer(lua_State* lua, int place);
+void write_out_long_integer(lua_State* lua, int index);
 
-/// The string or number at `place`; empty for other values.
-inline ByteView string_at(lua_State* lua, int place) {
-  write_out_long_integer(lua, place);
+/// The string or number at `index`; empty for other values.
+inline ByteView string_at(lua_State* lua, int index) {
+  write_out_long_integer(lua, index);
   std::size_t bytes = 0;
-  const char* const begin = lua_tolstring(lua, place, &bytes);
+  const char* const begin = lua_tolstring(lua, index, &bytes);
   return {begin, bytes};
 }
 
 /// The same for an argument; raises an error for other values.
-inline ByteView string_argument(lua_State* lua, int place) {
-  write_out_long_integer(lua, place);
-  luaL_checkstring(lua, place);
-  return string_at(lua, place);
+inline ByteView string_argument(lua_State* lua, int index) {
+  write_out_long_integer(lua, index);
+  luaL_checkstring(lua, index);
+  return string_at(lua, index);
 }
 
 /// Replaces the function `name` of the table at the top of the stack by `guard`, which may call

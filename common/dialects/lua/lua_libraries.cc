@@ -13,7 +13,8 @@ namespace kv::commands {
 namespace {
 
 /// cjson has buffers outside Lua, and would lose them if Lua's memory ended during its call. So the
-/// callers of this check first that there is room. It leaves the only argument below the result.
+/// callers of this check first that there is enough memory. It leaves the only argument below the
+/// result.
 int call_without_limit(lua_State* lua) {
   LuaContext& context = context_of(lua);
   const std::size_t bytes_max = std::exchange(context.bytes_max, SIZE_MAX);
@@ -53,7 +54,7 @@ void survey_json(lua_State* lua, int depth, JsonSurvey& survey) {
   survey.has_long_integer = survey.has_long_integer || is_long_integer(lua, -1);
   survey.bytes +=
       number_bytes_max + text.size() + escape_bytes_more * static_cast<std::size_t>(escapes);
-  need_room(lua, survey.bytes);
+  need_memory(lua, survey.bytes);
   spend(lua, work_of_a_value + text.size() +
                  (lua_type(lua, -1) == LUA_TNUMBER ? work_of_a_conversion : 0));
   if (lua_istable(lua, -1)) {
@@ -169,7 +170,7 @@ int encode_json(lua_State* lua) {
 }
 
 int decode_json(lua_State* lua) {
-  constexpr std::size_t element_bytes = 64;  // of a table, or of a string and its place in one
+  constexpr std::size_t element_bytes = 64;  // of a table, or of a string and its slot in one
   constexpr std::size_t work_of_an_element = 16;
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   const ByteView text = string_argument(lua, 1);
@@ -180,7 +181,7 @@ int decode_json(lua_State* lua) {
     is_quoted = is_quoted != (text[at] == '"');
     elements += !is_quoted && ByteView{"[{,:"}.find(text[at]) != ByteView::npos ? 1 : 0;
   }
-  need_room(lua, text.size() + element_bytes * elements);
+  need_memory(lua, text.size() + element_bytes * elements);
   spend(lua, work_of_an_element * elements);
   return call_without_limit(lua);
 }

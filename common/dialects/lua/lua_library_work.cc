@@ -13,21 +13,21 @@ namespace {
 /// In Lua's registry: the usual functions that never take their first argument as a number.
 constexpr const char* text_functions_field = "functions of texts";
 
-std::size_t string_bytes_at(lua_State* lua, int place) {
-  return lua_type(lua, place) == LUA_TSTRING ? lua_objlen(lua, place) : 0;
+std::size_t string_bytes_at(lua_State* lua, int index) {
+  return lua_type(lua, index) == LUA_TSTRING ? lua_objlen(lua, index) : 0;
 }
 
 /// To copy a string, or to write a number.
-std::size_t work_of_text_at(lua_State* lua, int place) {
-  return lua_type(lua, place) == LUA_TNUMBER ? work_of_a_conversion
-                                             : string_bytes_at(lua, place) / 4;
+std::size_t work_of_text_at(lua_State* lua, int index) {
+  return lua_type(lua, index) == LUA_TNUMBER ? work_of_a_conversion
+                                             : string_bytes_at(lua, index) / 4;
 }
 
 /// Of two, without its sign; 0 unless it is a finite number.
-std::size_t exponent_at(lua_State* lua, int place) {
+std::size_t exponent_at(lua_State* lua, int index) {
   int exponent = 0;
-  if (lua_type(lua, place) == LUA_TNUMBER && std::isfinite(lua_tonumber(lua, place))) {
-    std::frexp(lua_tonumber(lua, place), &exponent);
+  if (lua_type(lua, index) == LUA_TNUMBER && std::isfinite(lua_tonumber(lua, index))) {
+    std::frexp(lua_tonumber(lua, index), &exponent);
   }
   return static_cast<std::size_t>(std::abs(exponent));
 }
@@ -68,9 +68,9 @@ int pay_for_message(lua_State* lua) {
 /// %f writes all digits of a large number.
 int pay_for_format(lua_State* lua) {
   std::size_t work = 0;
-  for (int place = 1; place <= lua_gettop(lua); ++place) {
-    work += work_of_a_conversion / 2 + work_of_text_at(lua, place) + 3 * exponent_at(lua, place);
-    write_out_long_integer(lua, place);  // %d and %f get the same number back
+  for (int index = 1; index <= lua_gettop(lua); ++index) {
+    work += work_of_a_conversion / 2 + work_of_text_at(lua, index) + 3 * exponent_at(lua, index);
+    write_out_long_integer(lua, index);  // %d and %f get the same number back
   }
   spend(lua, work);
   return pay_for_result(lua);
@@ -149,12 +149,12 @@ bool looks_like_a_long_number(ByteView text) {
          });
 }
 
-bool may_convert(lua_State* lua, lua_Debug* event, int place) {
+bool may_convert(lua_State* lua, lua_Debug* event, int index) {
   lua_getfield(lua, LUA_REGISTRYINDEX, text_functions_field);
   lua_getinfo(lua, "f", event);
   const bool is_c = lua_iscfunction(lua, -1) != 0;
   lua_rawget(lua, -2);
-  const bool takes_text = place == 1 && lua_toboolean(lua, -1) != 0;
+  const bool takes_text = index == 1 && lua_toboolean(lua, -1) != 0;
   lua_pop(lua, 2);
   return is_c && !takes_text;
 }
@@ -192,10 +192,10 @@ void count_library_work(lua_State* lua) {
 std::size_t work_of_arguments(lua_State* lua, lua_Debug* event) {
   const int arguments = lua_gettop(lua);
   auto work = static_cast<std::size_t>(arguments);
-  for (int place = 1; place <= arguments; ++place) {
-    if (lua_type(lua, place) == LUA_TSTRING && looks_like_a_long_number(string_at(lua, place))) {
+  for (int index = 1; index <= arguments; ++index) {
+    if (lua_type(lua, index) == LUA_TSTRING && looks_like_a_long_number(string_at(lua, index))) {
       work +=
-          work_of_a_conversion + (may_convert(lua, event, place) ? lua_objlen(lua, place) / 2 : 0);
+          work_of_a_conversion + (may_convert(lua, event, index) ? lua_objlen(lua, index) / 2 : 0);
     }
   }
   return work;

@@ -159,12 +159,12 @@ int describe_error(lua_State* lua) {
   } else if (!push_text_field(lua, "err")) {
     lua_pushliteral(lua, "ERR unknown error");
   }
-  lua_Debug place{};
+  lua_Debug frame{};
   int level = 1;
-  while (lua_getstack(lua, level++, &place) != 0 && lua_getinfo(lua, "Sl", &place) != 0) {
-    if (std::strcmp(place.what, "C") != 0) {
+  while (lua_getstack(lua, level++, &frame) != 0 && lua_getinfo(lua, "Sl", &frame) != 0) {
+    if (std::strcmp(frame.what, "C") != 0) {
       lua_pushfstring(lua, " script: %s, on %s:%d.", lua_tostring(lua, lua_upvalueindex(1)),
-                      place.source, place.currentline);
+                      frame.source, frame.currentline);
       lua_concat(lua, 2);
       break;
     }

@@ -118,7 +118,7 @@ void pack_top(lua_State* lua, int depth) {
   constexpr unsigned short_max = 31;
   Bytes& out = context_of(lua).buffer;
   spend(lua, work_of_a_value);
-  need_room(lua, out.size());
+  need_memory(lua, out.size());
   const int type = lua_type(lua, -1);
   if (type == LUA_TSTRING) {
     const ByteView text = string_at(lua, -1);

@@ -49,7 +49,7 @@ bool is_in_class(unsigned char byte, unsigned char letter) {
 /// `set` is what stands between the brackets.
 bool is_in_set(unsigned char byte, ByteView set) {
   const bool is_inverted = set.starts_with('^');
-  const auto at = [set](std::size_t place) { return static_cast<unsigned char>(set[place]); };
+  const auto at = [set](std::size_t index) { return static_cast<unsigned char>(set[index]); };
   bool is_in = false;
   for (std::size_t i = is_inverted ? 1 : 0; i < set.size() && !is_in; ++i) {
     if (set[i] == '%' && i + 1 < set.size()) {
@@ -291,8 +291,8 @@ class Matcher {
 // --- the functions -------------------------------------------------------------------------------
 
 /// A pattern ends at its first zero byte.
-ByteView pattern_at(lua_State* lua, int place) {
-  const ByteView pattern = string_argument(lua, place);
+ByteView pattern_at(lua_State* lua, int index) {
+  const ByteView pattern = string_argument(lua, index);
   spend(lua, pattern.size());
   return pattern.substr(0, pattern.find('\0'));
 }
@@ -305,13 +305,13 @@ bool take_anchor(ByteView& pattern) {
 }
 
 /// The third argument counts from 1, or from the end if it is negative.
-std::size_t first_place(lua_State* lua, ByteView text) {
+std::size_t start_offset(lua_State* lua, ByteView text) {
   const lua_Integer given = luaL_optinteger(lua, 3, 1);
-  const lua_Integer place = given < 0 ? given + std::ssize(text) : given - 1;
-  return static_cast<std::size_t>(std::clamp<lua_Integer>(place, 0, std::ssize(text)));
+  const lua_Integer index = given < 0 ? given + std::ssize(text) : given - 1;
+  return static_cast<std::size_t>(std::clamp<lua_Integer>(index, 0, std::ssize(text)));
 }
 
-int push_places(lua_State* lua, std::size_t begin, std::size_t end) {
+int push_positions(lua_State* lua, std::size_t begin, std::size_t end) {
   lua_pushinteger(lua, static_cast<lua_Integer>(begin + 1));
   lua_pushinteger(lua, static_cast<lua_Integer>(end));
   return 2;
@@ -322,16 +322,17 @@ int push_nothing(lua_State* lua) {
   return 1;
 }
 
-int search(lua_State* lua, bool gives_places) {
+int search(lua_State* lua, bool gives_positions) {
   const ByteView text = string_argument(lua, 1);
   ByteView pattern = pattern_at(lua, 2);
-  const std::size_t first = first_place(lua, text);
+  const std::size_t first = start_offset(lua, text);
   const std::size_t last = take_anchor(pattern) ? first : text.size();
   Matcher matcher{lua, text};
   for (std::size_t begin = first; begin <= last; ++begin) {
     if (const std::size_t end = matcher.match_at(begin, pattern); end != no_match) {
-      const int places = gives_places ? push_places(lua, begin, end) : 0;
-      return places + matcher.push_captures(text.substr(begin, end - begin), gives_places ? 0 : 1);
+      const int positions = gives_positions ? push_positions(lua, begin, end) : 0;
+      return positions +
+             matcher.push_captures(text.substr(begin, end - begin), gives_positions ? 0 : 1);
     }
   }
   return push_nothing(lua);
@@ -348,7 +349,7 @@ int string_find(lua_State* lua) {
     return search(lua, true);
   }
   const ByteView wanted = string_at(lua, 2);
-  const ByteView rest = text.substr(first_place(lua, text));
+  const ByteView rest = text.substr(start_offset(lua, text));
   // In linear time, unlike ByteView::find().
   const void* const found = ::memmem(rest.data(), rest.size(), wanted.data(), wanted.size());
   const char* const end =
@@ -359,7 +360,7 @@ int string_find(lua_State* lua) {
     return push_nothing(lua);
   }
   const auto begin = static_cast<std::size_t>(end - text.data());
-  return push_places(lua, begin, begin + wanted.size());
+  return push_positions(lua, begin, begin + wanted.size());
 }
 
 /// Its upvalues are the text, the pattern, and where the next search begins.

@@ -25,14 +25,14 @@ int raise_error(lua_State* lua, ByteView text) {
 // --- commands ------------------------------------------------------------------------------------
 
 /// Lua's own conversion keeps 14 digits, which is too few for a time in microseconds.
-void turn_number_into_text(lua_State* lua, int place) {
+void turn_number_into_text(lua_State* lua, int index) {
   constexpr int digits = 17;
   std::array<char, 32> text{};
   const auto written = std::to_chars(text.data(), text.data() + text.size(),
-                                     lua_tonumber(lua, place), std::chars_format::general, digits);
+                                     lua_tonumber(lua, index), std::chars_format::general, digits);
   push_string(lua, {text.data(), written.ptr});
   spend(lua, work_of_a_conversion / 2);
-  lua_replace(lua, place);
+  lua_replace(lua, index);
 }
 
 /// Returns the error; null if there is none.

@@ -185,7 +185,7 @@ int repeat_within_budget(lua_State* lua) {
   const ByteView text = string_argument(lua, 1);
   const std::size_t bytes =
       text.size() * static_cast<std::size_t>(std::max(luaL_checkint(lua, 2), 0));
-  need_room(lua, bytes);
+  need_memory(lua, bytes);
   spend(lua, bytes / string_bytes_in_work);
   Bytes& all = context_of(lua).buffer;
   all.reserve(bytes);

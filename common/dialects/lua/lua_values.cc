@@ -174,16 +174,16 @@ void push_pairs(lua_State* lua, ByteView& answer, std::int64_t pairs, bool is_ma
 
 }  // namespace
 
-bool is_long_integer(lua_State* lua, int place) {
+bool is_long_integer(lua_State* lua, int index) {
   const lua_Number size =
-      lua_type(lua, place) == LUA_TNUMBER ? std::abs(lua_tonumber(lua, place)) : 0;
+      lua_type(lua, index) == LUA_TNUMBER ? std::abs(lua_tonumber(lua, index)) : 0;
   return size >= 1e14 && size < 0x1p53 && std::trunc(size) == size;
 }
 
-void write_out_long_integer(lua_State* lua, int place) {
-  if (is_long_integer(lua, place)) {
-    push_string(lua, wire::NumberText{static_cast<std::int64_t>(lua_tonumber(lua, place))}.text());
-    lua_replace(lua, place < 0 ? place - 1 : place);
+void write_out_long_integer(lua_State* lua, int index) {
+  if (is_long_integer(lua, index)) {
+    push_string(lua, wire::NumberText{static_cast<std::int64_t>(lua_tonumber(lua, index))}.text());
+    lua_replace(lua, index < 0 ? index - 1 : index);
   }
 }
 

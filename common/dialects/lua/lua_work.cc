@@ -134,13 +134,13 @@ const Raw& raw(const void* object) {
   return *static_cast<const Raw*>(object);
 }
 
-const RawValue& raw_at(lua_State* lua, int place) {
+const RawValue& raw_at(lua_State* lua, int index) {
   static constexpr RawValue none{.content = {}, .type = LUA_TNIL};
   const auto& state = raw<RawState>(lua);
-  if (place > state.top - state.base) {
+  if (index > state.top - state.base) {
     return none;
   }
-  return place > 0 ? state.base[place - 1] : state.top[place];
+  return index > 0 ? state.base[index - 1] : state.top[index];
 }
 
 /// Empty unless it is a string.
@@ -177,7 +177,7 @@ std::size_t work_of_its_chain(const RawState& state, const RawValue& value) {
 
 /// Lua calls strcoll() for each piece between two zero bytes, up to the first difference.
 std::size_t work_of_order(const RawValue& left, const RawValue& right) {
-  constexpr std::size_t work_of_a_piece = 3;
+  constexpr std::size_t work_of_a_part = 3;
   constexpr std::size_t block_bytes = 256;
   const std::string_view one = raw_text(left);
   const std::string_view other = raw_text(right);
@@ -190,7 +190,7 @@ std::size_t work_of_order(const RawValue& left, const RawValue& right) {
     }
     work += block_bytes / string_bytes_in_work;
     if (block.contains('\0')) {
-      work += work_of_a_piece * static_cast<std::size_t>(std::ranges::count(block, '\0'));
+      work += work_of_a_part * static_cast<std::size_t>(std::ranges::count(block, '\0'));
     }
   }
   return work;
@@ -322,14 +322,14 @@ std::size_t work_of_setting(const RawValue& value, const RawValue& key) {
 std::size_t work_of_operands(const RawState& state, const RawFunction& function, RawStep step) {
   const RawCode& code = *function.code;
   const RawValue globals{.content = {.object = function.environment}, .type = LUA_TTABLE};
-  const auto operand = [&](unsigned place) -> const RawValue& {
-    return place < RawStep::first_constant ? state.base[place]
-                                           : code.constants[place - RawStep::first_constant];
+  const auto operand = [&](unsigned index) -> const RawValue& {
+    return index < RawStep::first_constant ? state.base[index]
+                                           : code.constants[index - RawStep::first_constant];
   };
   const auto sum = [&](unsigned first, unsigned last, std::size_t (*work_of)(const RawValue&)) {
     std::size_t work = 0;
-    for (unsigned place = first; place <= last; ++place) {
-      work += work_of(state.base[place]);
+    for (unsigned index = first; index <= last; ++index) {
+      work += work_of(state.base[index]);
     }
     return work;
   };
@@ -394,8 +394,8 @@ std::size_t work_of_this_step(lua_State* lua) {
   return work;
 }
 
-std::size_t work_of_making(lua_State* lua, int place) {
-  const RawValue& value = raw_at(lua, place);
+std::size_t work_of_making(lua_State* lua, int index) {
+  const RawValue& value = raw_at(lua, index);
   return raw_text(value).size() / string_bytes_in_work +
          work_of_its_chain(raw<RawState>(lua), value);
 }

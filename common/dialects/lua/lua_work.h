@@ -22,10 +22,10 @@ bool has_known_layout(lua_State* lua);
 /// In a count hook: what the step at hand costs beyond an ordinary one.
 std::size_t work_of_this_step(lua_State* lua);
 
-// A `place` is a positive or negative index of the stack.
+// An `index` into the stack is positive or negative.
 
-/// To make the value at `place`, if it is a string: Lua compares it with all of the same hash.
-std::size_t work_of_making(lua_State* lua, int place);
+/// To make the value at `index`, if it is a string: Lua compares it with all of the same hash.
+std::size_t work_of_making(lua_State* lua, int index);
 /// To find out which of two values is less.
 std::size_t work_of_comparing(lua_State* lua, int left, int right);
 /// To find a key, if the value at `table` is a table.

@@ -19,7 +19,7 @@ namespace kv {
 
 inline constexpr unsigned epoch_bits = 11;
 /// The year 1987. No store that counts from 1 gets here.
-inline constexpr Revision epoch_least = Revision{1} << 50;
+inline constexpr Revision epoch_min = Revision{1} << 50;
 
 constexpr Revision epoch_at(std::uint64_t time_ms) {
   return time_ms << epoch_bits;
@@ -46,7 +46,7 @@ struct SkippedRevisions {
   /// and one may still count from 1.
   void leave_out(Revision revision) {
     if (contains(revision)) {
-      (revision < epoch_least ? from : to) = revision;
+      (revision < epoch_min ? from : to) = revision;
     }
   }
 };

@@ -9,7 +9,7 @@
 namespace kv {
 
 /// A store changes a string of this size where it lies. A shorter one is cheap to copy.
-inline constexpr std::size_t edited_bytes_least = 4096;
+inline constexpr std::size_t edited_bytes_min = 4096;
 
 /// The new value is before(), zeros up to `offset`, `bytes`, and after().
 struct Splice {

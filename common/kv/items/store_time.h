@@ -20,13 +20,13 @@ class StoreTime {
   /// While the store's time is ahead, it loses one part in so many.
   static constexpr int slowdown = 16;
   /// A smaller lead counts as none, since the clocks of a cluster differ a little anyway.
-  static constexpr Duration ahead_least = std::chrono::milliseconds{100};
+  static constexpr Duration ahead_min = std::chrono::milliseconds{100};
 
   /// Both times count from 1970. A plain UTC converts to a time that is not ahead.
   StoreTime(std::uint64_t now_ms, std::uint64_t ahead_ms = 0)
       : now_ms_(now_ms), ahead_ms_(std::min(ahead_ms, now_ms)) {}
   StoreTime(Duration now, Duration ahead)
-      : StoreTime(ms_of(now), ahead < ahead_least ? 0 : ms_of(ahead)) {}
+      : StoreTime(ms_of(now), ahead < ahead_min ? 0 : ms_of(ahead)) {}
 
   std::uint64_t now_ms() const { return now_ms_; }
   std::uint64_t ahead_ms() const { return ahead_ms_; }

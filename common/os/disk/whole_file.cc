@@ -15,11 +15,11 @@ Result<Bytes> read_whole_file(const std::string& path, std::size_t bytes_max) {
   const Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
   ssize_t got = file.open() ? 1 : -1;
   while (got > 0 && content.size() <= bytes_max) {
-    char piece[16 * 1024];
+    char chunk[16 * 1024];
     do {
-      got = ::read(file.number(), piece, sizeof piece);
+      got = ::read(file.number(), chunk, sizeof chunk);
     } while (got < 0 && errno == EINTR);
-    content.append(piece, got > 0 ? static_cast<std::size_t>(got) : 0);
+    content.append(chunk, got > 0 ? static_cast<std::size_t>(got) : 0);
   }
   if (got < 0) {
     return Error{errno == EISDIR ? "is a folder, not a file"

@@ -37,8 +37,8 @@ DatagramSource source_of(const in6_pktinfo& told) {
 }
 
 template <typename PacketInfo>
-void put(int level, int type, const PacketInfo& info, msghdr& header, ControlRoom& room) {
-  header.msg_control = room.bytes;
+void put(int level, int type, const PacketInfo& info, msghdr& header, ControlBuffer& buffer) {
+  header.msg_control = buffer.bytes;
   header.msg_controllen = CMSG_SPACE(sizeof info);
   cmsghdr* const message = CMSG_FIRSTHDR(&header);
   message->cmsg_level = level;
@@ -73,14 +73,14 @@ DatagramSource source_of_answer(msghdr& header) {
   return source;
 }
 
-void send_from(const DatagramSource& source, msghdr& header, ControlRoom& room) {
+void send_from(const DatagramSource& source, msghdr& header, ControlBuffer& buffer) {
   if (IN6_IS_ADDR_V4MAPPED(&source.address)) {
     in_pktinfo info{};
     std::memcpy(&info.ipi_spec_dst, &source.address.s6_addr[12], sizeof info.ipi_spec_dst);
-    put(IPPROTO_IP, IP_PKTINFO, info, header, room);
+    put(IPPROTO_IP, IP_PKTINFO, info, header, buffer);
   } else if (!IN6_IS_ADDR_UNSPECIFIED(&source.address)) {
     const in6_pktinfo info{.ipi6_addr = source.address, .ipi6_ifindex = source.interface};
-    put(IPPROTO_IPV6, IPV6_PKTINFO, info, header, room);
+    put(IPPROTO_IPV6, IPV6_PKTINFO, info, header, buffer);
   }
 }
 

@@ -17,9 +17,9 @@ struct DatagramSource {
   unsigned interface = 0;  // only with a link-local address, which needs it
 };
 
-/// Room for the control messages of one datagram: two if an IPv4 datagram arrives at an IPv6
+/// A buffer for the control messages of one datagram: two if an IPv4 datagram arrives at an IPv6
 /// socket.
-struct alignas(cmsghdr) ControlRoom {
+struct alignas(cmsghdr) ControlBuffer {
   char bytes[CMSG_SPACE(sizeof(in6_pktinfo)) + CMSG_SPACE(sizeof(in_pktinfo))];
 };
 
@@ -33,7 +33,7 @@ bool brings_destinations(int socket);
 /// broadcast, the kernel chooses.
 DatagramSource source_of_answer(msghdr& header);
 
-/// Makes `header` send from `source`. `room` must exist until the datagram is sent.
-void send_from(const DatagramSource& source, msghdr& header, ControlRoom& room);
+/// Makes `header` send from `source`. `buffer` must exist until the datagram is sent.
+void send_from(const DatagramSource& source, msghdr& header, ControlBuffer& buffer);
 
 }  // namespace kv::sockets

@@ -142,9 +142,9 @@ Result<std::vector<Descriptor>> open_name(const host::Endpoint& endpoint, const 
   }
   OpenPort port = open_port(*addresses, plan);
   if (port.sockets.empty()) {
-    const std::string place = addresses->size() > 1 ? " at " + to_text(port.failed_at) : "";
+    const std::string address_text = addresses->size() > 1 ? " at " + to_text(port.failed_at) : "";
     return Error{std::string{"cannot listen on "}.append(what).append(" ") + to_text(endpoint) +
-                     place + ": " + std::strerror(port.error),
+                     address_text + ": " + std::strerror(port.error),
                  std::error_code{port.error, std::generic_category()}};
   }
   return std::move(port.sockets);

@@ -23,12 +23,12 @@ bool probe_when_silent(int socket) {
 }
 
 bool has_vanished(int socket, Duration silence_max) {
-  // Probes for room come up to two minutes apart, and the answer to the last may be on its way.
-  constexpr int unanswered_least = 2;
+  // Zero-window probes come up to two minutes apart, and the answer to the last may be on its way.
+  constexpr int unanswered_min = 2;
   tcp_info info{};
   socklen_t size = sizeof info;
   return ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-         (info.tcpi_retransmits >= unanswered_least || info.tcpi_probes >= unanswered_least) &&
+         (info.tcpi_retransmits >= unanswered_min || info.tcpi_probes >= unanswered_min) &&
          std::chrono::milliseconds{info.tcpi_last_ack_recv} >= silence_max;
 }
 

@@ -2,9 +2,9 @@
 // and whether it has all that we sent.
 //
 // A machine that vanishes is noticed in two ways. On a silent connection the kernel sends probes.
-// It sends none while bytes wait for an acknowledgement or for room, and gives up on those after 15
-// to 30 minutes. So the owner also calls has_vanished(). TCP_USER_TIMEOUT would not do: it also
-// ends a client that is alive and only pauses its reading.
+// It sends none while bytes wait for an acknowledgement or for the peer's window, and gives up on
+// those after 15 to 30 minutes. So the owner also calls has_vanished(). TCP_USER_TIMEOUT would not
+// do: it also ends a client that is alive and only pauses its reading.
 #pragma once
 
 #include <chrono>

@@ -36,7 +36,7 @@ void die_of_signal(int signal) {
   std::_Exit(exit_by_signal + signal);  // the first process of a container survives raise()
 }
 
-void note_interrupt(int signal) {
+void on_interrupt(int signal) {
   interrupt_noted = true;
   if (int none = 0; program_has_deadline && first_interrupt.compare_exchange_strong(none, signal)) {
     set_handler(SIGALRM, [](int) { die_of_signal(first_interrupt); });
@@ -48,8 +48,8 @@ void note_interrupt(int signal) {
 }  // namespace
 
 Interrupts::Interrupts() {
-  set_handler(SIGINT, note_interrupt, &interrupt_before_);
-  set_handler(SIGTERM, note_interrupt, &terminate_before_);
+  set_handler(SIGINT, on_interrupt, &interrupt_before_);
+  set_handler(SIGTERM, on_interrupt, &terminate_before_);
   if (first_interrupt != 0) {
     interrupt_noted = true;  // it came at the very end of the previous run
   }

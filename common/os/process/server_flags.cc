@@ -41,11 +41,11 @@ std::size_t expected_threads(Phase phase, const ServerFlags& flags) {
 /// its answers and the kernel's buffers. Only a given --memory-max counts: few stores reach the
 /// default, and the budget shrinks by itself when memory is short.
 std::uint64_t affordable_read_ahead_bytes(Phase phase, const ServerFlags& flags) {
-  constexpr std::uint64_t least_share = 32;  // a store need not ever reach --memory-max
+  constexpr std::uint64_t share_min = 32;  // a store need not ever reach --memory-max
   const std::uint64_t memory = usable_memory_bytes(expected_threads(phase, flags));
   const std::uint64_t store = std::min(flags.memory_max.value, memory);
   const std::uint64_t rounding = std::min(store / 5 * 2, memory - store);  // by the allocator
-  return std::max((memory - store - rounding) / 3, memory / least_share);
+  return std::max((memory - store - rounding) / 3, memory / share_min);
 }
 
 /// The threads that the server starts after it has read its flags.

@@ -64,7 +64,7 @@ void SignalWatch::wait(const std::function<void()>& reopen_log) {
   }
 }
 
-void SignalWatch::tell(std::function<void()> wake) {
+void SignalWatch::set_wake(std::function<void()> wake) {
   release_warnings();
   const MutexLock lock{mutex_};
   wake_ = std::move(wake);

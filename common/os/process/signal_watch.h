@@ -20,7 +20,7 @@
 namespace kv::host {
 
 /// Create one in a process, before its first thread. Destroy it last. The start lasts until wait()
-/// or tell(); so long it holds warnings back (standard_output.h).
+/// or set_wake(); so long it holds warnings back (standard_output.h).
 class SignalWatch {
  public:
   enum class Request : std::uint8_t { stop, reopen_log };
@@ -41,7 +41,7 @@ class SignalWatch {
 
   /// For an event loop, instead of wait(). `wake` is called once for each request, on any thread.
   /// Then the loop calls take().
-  void tell(std::function<void()> wake);
+  void set_wake(std::function<void()> wake);
 
   /// Waits for the next request.
   Request take();

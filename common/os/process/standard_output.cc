@@ -29,11 +29,11 @@ void forget_lost_output() {
 
 /// The descriptor may be non-blocking: any process that shares it can make it so. False, with the
 /// reason in errno, if a write fails or there is no buffer space by the deadline.
-bool write_when_room(int descriptor, std::string_view text, Instant deadline) {
+bool write_when_ready(int descriptor, std::string_view text, Instant deadline) {
   for (bool waits = deadline != never; !text.empty(); waits = true) {
-    pollfd room{.fd = descriptor, .events = POLLOUT, .revents = 0};
+    pollfd polled{.fd = descriptor, .events = POLLOUT, .revents = 0};
     const timespec left = timespec_of(std::max(deadline - run_now(), Duration::zero()));
-    if (waits && ::ppoll(&room, 1, deadline == never ? nullptr : &left, nullptr) == 0) {
+    if (waits && ::ppoll(&polled, 1, deadline == never ? nullptr : &left, nullptr) == 0) {
       errno = EAGAIN;
       return false;
     }
@@ -57,7 +57,7 @@ void write_error(std::string_view text, Instant deadline) {
   sigset_t pending_before;
   sigpending(&pending_before);
 
-  const bool is_broken = !write_when_room(STDERR_FILENO, text, deadline) && errno == EPIPE;
+  const bool is_broken = !write_when_ready(STDERR_FILENO, text, deadline) && errno == EPIPE;
   if (is_broken && sigismember(&pending_before, SIGPIPE) == 0) {
     const timespec no_wait{};
     sigtimedwait(&sigpipe, nullptr, &no_wait);
@@ -66,15 +66,15 @@ void write_error(std::string_view text, Instant deadline) {
 }
 
 /// Joins the parts, and cuts them to fit.
-std::string_view error_line(std::initializer_list<std::string_view> parts, std::span<char> room) {
+std::string_view error_line(std::initializer_list<std::string_view> parts, std::span<char> buffer) {
   std::size_t used = 0;
   for (const std::string_view part : parts) {
-    used += part.copy(room.data() + used, room.size() - 1 - used);
+    used += part.copy(buffer.data() + used, buffer.size() - 1 - used);
   }
   std::ranges::replace_if(
-      room.first(used), [](unsigned char byte) { return byte < ' '; }, '?');
-  room[used++] = '\n';
-  return {room.data(), used};
+      buffer.first(used), [](unsigned char byte) { return byte < ' '; }, '?');
+  buffer[used++] = '\n';
+  return {buffer.data(), used};
 }
 
 struct HeldWarnings {
@@ -91,7 +91,7 @@ std::size_t window_columns(int descriptor) {
   if (::ioctl(descriptor, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) {
     return 0;
   }
-  return std::max<std::size_t>(size.ws_col, window_columns_least);
+  return std::max<std::size_t>(size.ws_col, window_columns_min);
 }
 
 std::string fitted_for(int descriptor, std::string_view lines, std::size_t indent) {
@@ -105,7 +105,7 @@ std::string why_output_lost(int error) {
 
 Result<> print_now(std::string_view text) {
   errno = 0;
-  if (std::fflush(stdout) == 0 && write_when_room(STDOUT_FILENO, text, never)) {
+  if (std::fflush(stdout) == 0 && write_when_ready(STDOUT_FILENO, text, never)) {
     return {};
   }
   Error lost{why_output_lost(errno)};
@@ -114,13 +114,13 @@ Result<> print_now(std::string_view text) {
 }
 
 void print_error(std::initializer_list<std::string_view> parts, Duration timeout) {
-  char room[PIPE_BUF];
-  write_error(error_line(parts, room), run_now() + timeout);
+  char buffer[PIPE_BUF];
+  write_error(error_line(parts, buffer), run_now() + timeout);
 }
 
 void print_fitted_error(std::initializer_list<std::string_view> parts) {
-  char room[PIPE_BUF];
-  write_error(fitted_for(STDERR_FILENO, error_line(parts, room)), run_now() + error_timeout);
+  char buffer[PIPE_BUF];
+  write_error(fitted_for(STDERR_FILENO, error_line(parts, buffer)), run_now() + error_timeout);
 }
 
 void print_message(std::string_view program, std::string_view text) {
@@ -134,8 +134,8 @@ void print_warning(std::initializer_list<std::string_view> parts) {
     lock.unlock();
     return print_error(parts, Duration::zero());
   }
-  const auto room = std::span<char>{held_warnings.lines}.subspan(held_warnings.used);
-  held_warnings.used += room.empty() ? 0 : error_line(parts, room).size();
+  const auto buffer = std::span<char>{held_warnings.lines}.subspan(held_warnings.used);
+  held_warnings.used += buffer.empty() ? 0 : error_line(parts, buffer).size();
 }
 
 void hold_warnings() {

@@ -14,7 +14,7 @@
 namespace kv::host {
 
 /// A narrower window counts as this wide, so that an indented line still has space for words.
-inline constexpr std::size_t window_columns_least = 40;
+inline constexpr std::size_t window_columns_min = 40;
 
 /// The width of the terminal at this descriptor. 0: it is no terminal, or its width is unknown.
 std::size_t window_columns(int descriptor);

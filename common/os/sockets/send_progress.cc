@@ -46,7 +46,7 @@ void SendProgress::look(int socket, Instant now) {
   if (some_arrived) {
     arrived_at_ = now;
   }
-  gets_on_ = queued_bytes >= backlog_bytes_least && now - arrived_at_ < gulp_interval_max;
+  gets_on_ = queued_bytes >= backlog_bytes_min && now - arrived_at_ < gulp_interval_max;
   if (some_arrived || info.first.tcpi_unacked == 0) {
     in_flight_since_ = now;
   }

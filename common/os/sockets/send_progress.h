@@ -17,7 +17,7 @@ class SendProgress {
  public:
   /// With fewer bytes in flight a link is never called slow: they may also belong to a program that
   /// hangs.
-  static constexpr int backlog_bytes_least = 16 * 1024;
+  static constexpr int backlog_bytes_min = 16 * 1024;
   /// On a slow link, a receiver with little buffer space accepts bytes at most this far apart.
   static constexpr Duration gulp_interval_max = std::chrono::seconds{10};
 

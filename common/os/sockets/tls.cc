@@ -66,7 +66,7 @@ ContextState* state_of_context(ssl::context& context) {
       SSL_CTX_get_ex_data(context.native_handle(), context_state_index()));
 }
 
-void note_ticket_terms(ssl::context& context, Bytes authority) {
+void record_ticket_terms(ssl::context& context, Bytes authority) {
   ContextState& state = *state_of_context(context);
   const MutexLock lock{state.mutex};
   state.tickets.authority = std::move(authority);
@@ -324,7 +324,7 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
   if (const auto used = use_files(*context, files, authority); !used) {
     return used.error();
   }
-  note_ticket_terms(*context, std::move(authority));
+  record_ticket_terms(*context, std::move(authority));
   // Trust every certificate in that file, even an authority that is signed by another one.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->native_handle()),
                               X509_V_FLAG_PARTIAL_CHAIN);

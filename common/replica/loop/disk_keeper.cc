@@ -41,7 +41,7 @@ Bytes DiskKeeper::advance(Instant now, Host host) {
   // If a peer's snapshot has made the state much larger, the plan for the deferred local snapshot
   // is outdated. That snapshot must wait for a new decision.
   const bool is_outdated =
-      taker_.is_deferred() && footprint_.state_bytes > state_bytes_ + rule_.journal_bytes_least;
+      taker_.is_deferred() && footprint_.state_bytes > state_bytes_ + rule_.journal_bytes_min;
   if (is_outdated) {
     taker_.want(false);
   }
@@ -73,7 +73,7 @@ void DiskKeeper::suspend() {
   // Limit the length of new segments here, because right after a start no earlier decision has set
   // a limit.
   decision_ = {.journal = {.segment_bytes =
-                               std::min(decision_.journal.segment_bytes, rule_.journal_bytes_least),
+                               std::min(decision_.journal.segment_bytes, rule_.journal_bytes_min),
                            .reusable_bytes_max = storage::unlimited_bytes},
                .needed_bytes = decision_.needed_bytes};
   exceeds_quota_ = false;
@@ -88,7 +88,7 @@ VolumeNeed DiskKeeper::need() const {
   // Ignore a small shortfall: the file system and small files take a little of any volume.
   const auto missing_in = [this](std::uint64_t bytes) {
     const std::uint64_t missing = minus(decision_.needed_bytes, bytes);
-    return missing > rule_.journal_bytes_least ? missing : 0;
+    return missing > rule_.journal_bytes_min ? missing : 0;
   };
   const bool lasts = has_given_up_ || !decision_.journal.space_comes;
   const bool is_quota = lasts && missing_in(volume_bytes_) == 0 &&

@@ -38,7 +38,7 @@ struct WaitingRequest {
   Instant submitted;
   /// If set, the request is a change of members, and `command` is unused.
   std::unique_ptr<const MemberChange> change;
-  RequestId id{};  // the HostDriver assigns the ID before HostCore sees the request
+  RequestId id{};  // the LoopEnvironment assigns the ID before MainLoop sees the request
 
   // If `command` is a group of commands, this holds the ID and the reply callback of each. A group
   // has the `submitted` time and the ID of its first command, and no `done`.
@@ -88,7 +88,7 @@ class InputQueue {
   /// Tries to group the command with a waiting request. On success, moves from `requester` and
   /// returns true. Otherwise the caller should add() the command.
   bool join(const Command& command, Requester& requester);
-  /// join() returns false until groups are allowed. See HostCore::takes_groups().
+  /// join() returns false until groups are allowed. See MainLoop::takes_groups().
   void allow_groups(bool allows) { allows_groups_ = allows; }
   void add(PeerMessage message);
   void set_message_bytes_max(std::size_t bytes) { limits_.message_bytes_max = bytes; }

@@ -20,8 +20,8 @@
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/replica/loop/delivered_writes.h"
-#include "common/replica/loop/host_driver.h"
 #include "common/replica/loop/input_queue.h"
+#include "common/replica/loop/loop_environment.h"
 #include "common/replica/loop/requests/write_window.h"
 
 namespace kv::host {
@@ -40,12 +40,12 @@ class OpenRequests {
   using OnReturn = std::function<void(RequestId, Command&&)>;
 
   /// `timeout` counts from a request's submission. `driver` must outlive this object.
-  OpenRequests(HostDriver& driver, Duration timeout, std::size_t window_bytes_least,
+  OpenRequests(LoopEnvironment& driver, Duration timeout, std::size_t window_bytes_min,
                OnReturn on_return)
       : driver_(driver),
         timeout_(timeout),
         on_return_(std::move(on_return)),
-        window_(timeout, window_bytes_least) {}
+        window_(timeout, window_bytes_min) {}
 
   /// Opens a request. Moves `request.done`, or the requesters of a group, out of `request`.
   void add(WaitingRequest& request);
@@ -135,7 +135,7 @@ class OpenRequests {
   Open& open_single(const Open& group, Requester& requester);
   std::optional<Reply> with_outage_reason(const Open& request, const Reply& reply) const;
 
-  HostDriver& driver_;
+  LoopEnvironment& driver_;
   const Duration timeout_;
   const OnReturn on_return_;
   Table open_;

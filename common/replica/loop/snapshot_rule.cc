@@ -67,7 +67,7 @@ class DiskDecider {
 
   bool is_due() const {
     const std::uint64_t work_max =
-        std::min(rule_.work_least, UINT64_MAX / 2) + replay_work_per_byte * state_;
+        std::min(rule_.work_min, UINT64_MAX / 2) + replay_work_per_byte * state_;
     return facts_.owes_snapshot || facts_.replay_bytes >= interval() ||
            facts_.replay_work >= staggered(work_max, facts_.node);
   }
@@ -177,7 +177,7 @@ class DiskDecider {
   const storage::JournalUsage& journal_ = facts_.journal;
   const bool is_refused_ = journal_.is_refused_space || facts_.refused_snapshots > 0;
   const bool is_refused_again_ = facts_.refused_snapshots > 1;
-  const std::uint64_t least_ = rule_.journal_bytes_least;  // 8 MiB
+  const std::uint64_t least_ = rule_.journal_bytes_min;  // 8 MiB
   const std::uint64_t short_segment_ = least_ / 16;
   const std::uint64_t state_ = facts_.state_bytes;
   /// The size of the next snapshot, without and with the unapplied entries. Both include a margin,

@@ -25,16 +25,16 @@ namespace kv::host {
 struct SnapshotRule {
   /// A snapshot is due when the journal has grown by twice the state's size, and by at least this
   /// many bytes. All other sizes of the rule are multiples or fractions of this size.
-  std::uint64_t journal_bytes_least = std::uint64_t{8} * 1024 * 1024;
+  std::uint64_t journal_bytes_min = std::uint64_t{8} * 1024 * 1024;
   /// A snapshot is also due when a replay of the journal would take this many units of
   /// Footprint::work. The default takes about 2 s to replay. A larger state raises this threshold.
-  std::uint64_t work_least = 600'000'000;
+  std::uint64_t work_min = 600'000'000;
   /// If the replica writes no record for this long, it frees the disk space that it does not need.
   Duration idle_after = std::chrono::seconds{10};
 
   bool is_valid() const {
-    return journal_bytes_least >= 1 << 16 && journal_bytes_least <= std::uint64_t{1} << 40 &&
-           work_least > 0 && idle_after >= std::chrono::milliseconds{1};
+    return journal_bytes_min >= 1 << 16 && journal_bytes_min <= std::uint64_t{1} << 40 &&
+           work_min > 0 && idle_after >= std::chrono::milliseconds{1};
   }
 
   // The next three functions implement the formulas in docs/operations/capacity.md.
@@ -43,18 +43,18 @@ struct SnapshotRule {
   /// exceeds `state_bytes`. `request_bytes` is the longest write. It counts because snapshots also
   /// hold the writes that are in flight.
   std::uint64_t volume_bytes_enough(std::uint64_t state_bytes, std::uint64_t request_bytes) const {
-    return 4 * state_bytes + 11 * std::max(journal_bytes_least, 8 * request_bytes);
+    return 4 * state_bytes + 11 * std::max(journal_bytes_min, 8 * request_bytes);
   }
   /// Returns the most disk space that the files take at any moment. `late_bytes` is the most that
   /// the journal has grown while one snapshot was being written, or could not begin.
   std::uint64_t busy_bytes_max(std::uint64_t state_bytes, std::uint64_t request_bytes,
                                std::uint64_t late_bytes) const {
-    return 8 * state_bytes + 25 * std::max(journal_bytes_least, 8 * request_bytes) / 2 +
+    return 8 * state_bytes + 25 * std::max(journal_bytes_min, 8 * request_bytes) / 2 +
            4 * late_bytes;
   }
   /// Returns the most disk space that the files of an idle replica take.
   std::uint64_t idle_bytes_max(std::uint64_t state_bytes) const {
-    return 6 * state_bytes + 6 * journal_bytes_least;
+    return 6 * state_bytes + 6 * journal_bytes_min;
   }
 };
 

@@ -8,7 +8,8 @@
 namespace kv::host {
 
 SnapshotTaker::SnapshotTaker(Replica& replica, storage::Journal& journal,
-                             storage::SnapshotWriter& writer, HostDriver& driver, Options options)
+                             storage::SnapshotWriter& writer, LoopEnvironment& driver,
+                             Options options)
     : replica_(replica),
       journal_(journal),
       writer_(writer),
@@ -68,20 +69,21 @@ void SnapshotTaker::begin(Instant now) {
 }
 
 void SnapshotTaker::defer(Instant now) {
-  driver_.see_snapshot(SnapshotEvent::deferred);
+  driver_.on_snapshot(SnapshotEvent::deferred);
   not_before_ = now + options_.ask_again;
   const Instant since = deferred_since_.value_or(now);
   const bool late = now - since >= options_.late;
   deferred_since_ = late ? now : since;
   if (late) {
-    driver_.note(Level::warn, wire::LogFields{}
-                                  .add("event", "snapshot_late")
-                                  .add("bytes", growth().disk_bytes)
-                                  .add("why",
-                                       "a snapshot is due, but the protocol can't begin it yet, so "
-                                       "the journal keeps growing. If this lasts, look for a "
-                                       "replica or a role that is down: `quintet ctl status`")
-                                  .text());
+    driver_.log_event(Level::warn,
+                      wire::LogFields{}
+                          .add("event", "snapshot_late")
+                          .add("bytes", growth().disk_bytes)
+                          .add("why",
+                               "a snapshot is due, but the protocol can't begin it yet, so "
+                               "the journal keeps growing. If this lasts, look for a "
+                               "replica or a role that is down: `quintet ctl status`")
+                          .text());
   }
 }
 
@@ -103,17 +105,17 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
     not_before_ = now + (options_.is_due ? options_.retry : double_pause(snapshot_pause_));
   } else {
     snapshot_pause_ = {};
-    driver_.see_snapshot(SnapshotEvent::taken);
+    driver_.on_snapshot(SnapshotEvent::taken);
   }
   // One snapshot may fail for lack of space that the disk had reported as free. The DiskKeeper then
   // frees space, and tries again. So that failure is not logged as an error.
   const bool is_usual = refusals_ == 1 && !options_.is_due;
-  driver_.note(failed_ && !is_usual ? Level::error : Level::info,
-               wire::LogFields{}
-                   .add("event", failed_ ? "no_snapshot" : "snapshot")
-                   .add("record", record_)
-                   .add("why", failed_ ? outcome.error().message : "done")
-                   .text());
+  driver_.log_event(failed_ && !is_usual ? Level::error : Level::info,
+                    wire::LogFields{}
+                        .add("event", failed_ ? "no_snapshot" : "snapshot")
+                        .add("record", record_)
+                        .add("why", failed_ ? outcome.error().message : "done")
+                        .text());
 }
 
 void SnapshotTaker::drop() {
@@ -125,22 +127,24 @@ void SnapshotTaker::drop() {
 void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
   is_in_doubt_ = writer_.files().is_in_doubt();
-  const auto note = [this](Level level, const char* event, std::string_view why) {
-    driver_.note(level, wire::LogFields{}.add("event", event).add("why", why).text());
+  const auto log_why = [this](Level level, const char* event, std::string_view why) {
+    driver_.log_event(level, wire::LogFields{}.add("event", event).add("why", why).text());
   };
   if (!outcome) {
     drops_from_ = now + double_pause(drop_pause_);
-    return note(Level::error, "snapshot_kept", outcome.error().message);
+    return log_why(Level::error, "snapshot_kept", outcome.error().message);
   }
   drop_pause_ = {};
   if (is_in_doubt_) {
-    return note(Level::warn, "snapshot_dropped",
-                "a snapshot was damaged or unreadable, so it was dropped. The remaining files hold "
-                "all its data, but check the disk");
+    return log_why(
+        Level::warn, "snapshot_dropped",
+        "a snapshot was damaged or unreadable, so it was dropped. The remaining files hold "
+        "all its data, but check the disk");
   }
-  note(Level::info, "spare_copy_dropped",
-       "disk space is short, so the older snapshot and journal were removed; the newest snapshot "
-       "is intact");
+  log_why(
+      Level::info, "spare_copy_dropped",
+      "disk space is short, so the older snapshot and journal were removed; the newest snapshot "
+      "is intact");
 }
 
 /// The pause doubles with each failure in a row.

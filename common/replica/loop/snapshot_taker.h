@@ -9,7 +9,7 @@
 #include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
-#include "common/replica/loop/host_driver.h"
+#include "common/replica/loop/loop_environment.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_writer.h"
 
@@ -37,7 +37,7 @@ class SnapshotTaker {
 
   /// All arguments except `options` must outlive this object.
   SnapshotTaker(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& writer,
-                HostDriver& driver, Options options);
+                LoopEnvironment& driver, Options options);
 
   /// Call count_record() for each record that is recovered or appended. Call count_chunk() for each
   /// snapshot chunk that is restored.
@@ -92,7 +92,7 @@ class SnapshotTaker {
   Replica& replica_;
   storage::Journal& journal_;
   storage::SnapshotWriter& writer_;
-  HostDriver& driver_;
+  LoopEnvironment& driver_;
   const Options options_;
   Stage stage_ = Stage::idle;
   std::uint64_t record_ = 0;  // the first record that the snapshot does not cover

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/link_signal.h"
 
 namespace kv::host {
@@ -68,7 +68,7 @@ void SubscriberExchange::on_protocol_message(Instant now, NodeId from, ByteView 
   const std::optional<wire::LinkSignal> signal = wire::link_signal_in(bytes);
   const bool is_busy = signal && signal->busy_for() > Duration{};
   const auto found =
-      is_busy || bytes.starts_with(wire::introduction_tag) ? peers_.find(from) : peers_.end();
+      is_busy || bytes.starts_with(wire::handshake_tag) ? peers_.find(from) : peers_.end();
   if (found == peers_.end()) {
     return;
   }

@@ -4,7 +4,7 @@
 
 #include "common/replica/loop/ailments/digest_report.h"
 #include "common/replica/loop/subscriber_message.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 
@@ -41,7 +41,7 @@ std::optional<MessageLabel> label_of_shared(ByteView message) {
   if (message.starts_with(wire::link_signal_tag)) {
     return MessageLabel{.name = "link_signal", .purpose = MessagePurpose::idle};
   }
-  if (message.starts_with(wire::introduction_tag)) {
+  if (message.starts_with(wire::handshake_tag)) {
     return MessageLabel{.name = "introduction", .purpose = MessagePurpose::idle};
   }
   return std::nullopt;

@@ -21,8 +21,8 @@ void Announcements::hear(Announcement announcement) {
   entry.said = std::move(announcement);
 }
 
-void Announcements::see_progress(NodeId node, std::uint64_t disk, std::uint64_t applied_there,
-                                 std::uint64_t applied_here) {
+void Announcements::on_progress(NodeId node, std::uint64_t disk, std::uint64_t applied_there,
+                                std::uint64_t applied_here) {
   if (last_of(node, disk) != nullptr) {
     Entry& entry = entries_.at(node);
     entry.said.caught_up = applied_there >= std::exchange(entry.applied_here, applied_here);

@@ -50,8 +50,8 @@ class Announcements {
   /// Records the progress of an applicant that follows the log. The log keeps growing, so the
   /// applicant may never be exactly level with this replica. It counts as caught up once it reaches
   /// the index that this replica had at the applicant's previous report.
-  void see_progress(NodeId node, std::uint64_t disk, std::uint64_t applied_there,
-                    std::uint64_t applied_here);
+  void on_progress(NodeId node, std::uint64_t disk, std::uint64_t applied_there,
+                   std::uint64_t applied_here);
   void forget(NodeId node, std::uint64_t disk);
 
   /// Returns the node's announcement, or null if none has arrived within the timeout.

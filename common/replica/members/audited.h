@@ -72,7 +72,7 @@ class Audited {
   /// The host calls this when it begins to compare, and when its verdict changes. From the first
   /// call on, the host decides whose data is wrong. So the protocol must no longer halt just
   /// because its data differs from its leader's.
-  virtual void see_verdict(Instant now, DataVerdict verdict, Effects& out) = 0;
+  virtual void on_verdict(Instant now, DataVerdict verdict, Effects& out) = 0;
 };
 
 }  // namespace kv

@@ -13,7 +13,7 @@ using Times = boost::container::small_vector<Duration, 8>;
 }  // namespace
 
 bool ClusterClock::Reading::take(Duration newer, Instant now) {
-  const bool is_far = offset - newer > StoreTime::ahead_least;
+  const bool is_far = offset - newer > StoreTime::ahead_min;
   // Slightly early reports are usual. So the wait begins anew with the first one that is far off.
   if (is_far != std::exchange(was_far, is_far) || earlier_since == never) {
     earlier_since = now;
@@ -131,7 +131,7 @@ void ClusterClock::keep_time(Instant now) {
       std::max({*utc, shared.value_or(*utc), store_time_.value_or(*utc)}) - slowed(now);
   // The others outvote a kept time that is too late. It must also go, or it would count again when
   // one of them is silent.
-  if (kept_offset_ && std::chrono::abs(*kept_offset_ - least) <= StoreTime::ahead_least) {
+  if (kept_offset_ && std::chrono::abs(*kept_offset_ - least) <= StoreTime::ahead_min) {
     kept_offset_ = std::max(*kept_offset_, least);
     return;
   }
@@ -156,7 +156,7 @@ std::optional<StoreTime> ClusterClock::time(Instant now) const {
     return clock.kept ? -clock.kept_ahead : now.time_since_epoch() + clock.utc.offset - time;
   };
   const Duration reported = -median(now, clocks_lead).value_or(Duration{});
-  const bool is_exact = reported >= StoreTime::ahead_least && reported <= time - *utc + delay_max;
+  const bool is_exact = reported >= StoreTime::ahead_min && reported <= time - *utc + delay_max;
   return StoreTime{time, is_exact ? time - *utc : reported};
 }
 

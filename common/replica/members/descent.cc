@@ -20,20 +20,20 @@ constexpr const char* two_clusters_advice =
 /// does not name the founder's disk ID, so DiskIdentity would conclude that the founder has lost
 /// its disk, and would make it wait forever.
 bool meets_survivor(const PeerDescent& founder, const PeerDescent& other) {
-  const DisksOfCluster& list = other.introduction.list;
-  if (founder.restored_from.empty() || founder.introduction.list.cluster != 0 ||
-      founder.introduction.standing == DiskStanding::waiting || list.cluster == 0) {
+  const DisksOfCluster& list = other.handshake.list;
+  if (founder.restored_from.empty() || founder.handshake.list.cluster != 0 ||
+      founder.handshake.state == DiskMemberState::waiting || list.cluster == 0) {
     return false;
   }
   const DiskOfMember* const listed = list.find(founder.node);
   const bool is_awaited =
       listed != nullptr && listed->disk == 0 && other.restored_from == founder.restored_from;
-  return !is_awaited && (listed == nullptr || listed->disk != founder.introduction.disk);
+  return !is_awaited && (listed == nullptr || listed->disk != founder.handshake.disk);
 }
 
 bool is_of_another_restore(const PeerDescent& founder, const PeerDescent& other) {
   return !founder.restored_from.empty() &&
-         has_met_other_disks(founder.node, founder.introduction, other.node, other.introduction);
+         has_met_other_disks(founder.node, founder.handshake, other.node, other.handshake);
 }
 
 std::string why_other_backups(const PeerDescent& caller, const PeerDescent& own) {
@@ -59,15 +59,14 @@ std::string numbers_of(const std::vector<NodeId>& nodes) {
 
 }  // namespace
 
-bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
-                         const Introduction& its) {
+bool has_met_other_disks(NodeId founder, const Handshake& own, NodeId other, const Handshake& its) {
   const auto its_disk_of = [&](NodeId node) {
     const DiskOfMember* const member = its.list.find(node);
     return node == other ? its.disk : member == nullptr ? 0 : member->disk;
   };
   const bool is_listed = its.list.cluster != 0 && its_disk_of(founder) == own.disk;
-  if (own.list.cluster != 0 || own.standing == DiskStanding::waiting ||
-      its.standing == DiskStanding::waiting || is_listed) {
+  if (own.list.cluster != 0 || own.state == DiskMemberState::waiting ||
+      its.state == DiskMemberState::waiting || is_listed) {
     return false;
   }
   return std::ranges::any_of(own.list.members, [&](const DiskOfMember& met) {
@@ -76,11 +75,11 @@ bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
 }
 
 Result<> check_same_backup(const PeerDescent& caller, const PeerDescent& own) {
-  const std::uint64_t cluster = own.introduction.list.cluster;
+  const std::uint64_t cluster = own.handshake.list.cluster;
   const std::string and_this = " and " + node_text(own.node);
-  if (cluster != 0 && caller.introduction.list.cluster != 0) {
+  if (cluster != 0 && caller.handshake.list.cluster != 0) {
     const bool is_any_restored = !caller.restored_from.empty() || !own.restored_from.empty();
-    return cluster != caller.introduction.list.cluster && is_any_restored
+    return cluster != caller.handshake.list.cluster && is_any_restored
                ? Error{and_this + two_clusters_advice + std::string{restore_all_again}}
                : Result<>{};
   }

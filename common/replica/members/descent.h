@@ -22,7 +22,7 @@ struct PeerDescent {
   NodeId node;
   bool is_founder = false;
   const std::string& restored_from;  // the backup; empty if the directory was not restored
-  const Introduction& introduction;
+  const Handshake& handshake;
 };
 
 /// The advice that resolves any mismatch among restored founders.
@@ -32,10 +32,9 @@ inline constexpr std::string_view restore_all_again =
 /// True if `founder` has no cluster yet, and `founder` and `other` have recorded different disk IDs
 /// for the same node. Among restored founders, this means that one node was restored twice, so two
 /// separate clusters could form.
-bool has_met_other_disks(NodeId founder, const Introduction& own, NodeId other,
-                         const Introduction& its);
+bool has_met_other_disks(NodeId founder, const Handshake& own, NodeId other, const Handshake& its);
 
-/// Fails if the two replicas must not even exchange introductions. The message continues a sentence
+/// Fails if the two replicas must not even exchange handshakes. The message continues a sentence
 /// that begins with "node N", where N is the caller.
 Result<> check_same_backup(const PeerDescent& caller, const PeerDescent& own);
 

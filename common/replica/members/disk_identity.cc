@@ -44,20 +44,19 @@ const DiskOfMember* DisksOfCluster::find(NodeId node) const {
   return found == members.end() ? nullptr : &*found;
 }
 
-std::optional<std::string_view> refusal_between(NodeId one, const Introduction& introduction_of_one,
-                                                NodeId other,
-                                                const Introduction& introduction_of_other) {
-  const std::uint64_t first = introduction_of_one.list.cluster;
-  const std::uint64_t second = introduction_of_other.list.cluster;
-  if (introduction_of_one.disk == 0 || introduction_of_other.disk == 0 || first == second) {
+std::optional<std::string_view> refusal_between(NodeId one, const Handshake& handshake_of_one,
+                                                NodeId other, const Handshake& handshake_of_other) {
+  const std::uint64_t first = handshake_of_one.list.cluster;
+  const std::uint64_t second = handshake_of_other.list.cluster;
+  if (handshake_of_one.disk == 0 || handshake_of_other.disk == 0 || first == second) {
     return std::nullopt;
   }
   if (first != 0 && second != 0) {
     return "they belong to different clusters";
   }
-  const DisksOfCluster& list = first != 0 ? introduction_of_one.list : introduction_of_other.list;
-  const Introduction& stranger = first != 0 ? introduction_of_other : introduction_of_one;
-  if (stranger.standing == DiskStanding::waiting) {
+  const DisksOfCluster& list = first != 0 ? handshake_of_one.list : handshake_of_other.list;
+  const Handshake& stranger = first != 0 ? handshake_of_other : handshake_of_one;
+  if (stranger.state == DiskMemberState::waiting) {
     // A waiting disk may join any cluster. That is safe, because it becomes a member only through a
     // member list that names it.
     return std::nullopt;
@@ -87,9 +86,9 @@ void DiskIdentity::recover(const DiskNote& note) {
     disks_[note.node] = note.disk;
   }
   if (note.node == self_) {
-    standing_ = note.speaks   ? DiskStanding::member
-                : note.waited ? DiskStanding::waiting
-                              : DiskStanding::founding;
+    state_ = note.speaks   ? DiskMemberState::member
+             : note.waited ? DiskMemberState::waiting
+                           : DiskMemberState::founding;
     waited_ = note.waited;
     since_ = note.since;
     history_ = note.history;
@@ -102,8 +101,8 @@ void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster&
   check(fresh != 0);
   const bool is_new = disks_.try_emplace(self_, fresh).second;
   own_.disk = disk();
-  if (standing_ == DiskStanding::founding && !is_founder(self_)) {
-    standing_ = DiskStanding::waiting;
+  if (state_ == DiskMemberState::founding && !is_founder(self_)) {
+    state_ = DiskMemberState::waiting;
     waited_ = true;
   }
   const FeatureLevel offered = own_.founding_level;
@@ -125,8 +124,8 @@ void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster&
   silent_until_ = is_member() ? now + options_.silent_at_start : Instant{};
   ask_at_ = now;
   founds_at_ = now + options_.listen;
-  if (standing_ == DiskStanding::waiting) {
-    output.note(Level::info, log_line("waits", {}, waits));
+  if (state_ == DiskMemberState::waiting) {
+    output.log_event(Level::info, log_line("waits", {}, waits));
   }
 }
 
@@ -162,44 +161,42 @@ void DiskIdentity::learn(const DisksOfCluster& list, IdentityOutput& output) {
 
 // --- what others say -----------------------------------------------------------------------------
 
-void DiskIdentity::on_introduction(Instant now, NodeId from, const Introduction& introduction,
-                                   IdentityOutput& output) {
-  if (introduction.disk == 0 || from == self_) {
+void DiskIdentity::on_handshake(Instant now, NodeId from, const Handshake& handshake,
+                                IdentityOutput& output) {
+  if (handshake.disk == 0 || from == self_) {
     return;
   }
-  has_heard_member_ = has_heard_member_ || introduction.standing == DiskStanding::member;
-  on_announcement(now, from, introduction);
-  on_member_list(from, introduction, output);
-  remember_start(from, introduction, output);
-  if (introduction.answers) {
-    on_answer(now, from, introduction, output);
-    compare_start(from, introduction, output);
+  has_heard_member_ = has_heard_member_ || handshake.state == DiskMemberState::member;
+  on_announcement(now, from, handshake);
+  on_member_list(from, handshake, output);
+  remember_start(from, handshake, output);
+  if (handshake.answers) {
+    on_answer(now, from, handshake, output);
+    compare_start(from, handshake, output);
   }
-  if (introduction.asks) {
-    answer(from, introduction, output);
-  } else if (!introduction.answers && is_member() && compares_starts() &&
-             !compared_.contains(from)) {
+  if (handshake.asks) {
+    answer(from, handshake, output);
+  } else if (!handshake.answers && is_member() && compares_starts() && !compared_.contains(from)) {
     // The sender has not yet confirmed that this replica's disk is not an older copy, probably
     // because it was down. Ask it now.
     output.send(from, question());
   }
 }
 
-void DiskIdentity::on_announcement(Instant now, NodeId from, const Introduction& introduction) {
-  const bool applies = introduction.standing == DiskStanding::waiting;
-  (applies ? announced_ : applicants_).forget(from, introduction.disk);
+void DiskIdentity::on_announcement(Instant now, NodeId from, const Handshake& handshake) {
+  const bool applies = handshake.state == DiskMemberState::waiting;
+  (applies ? announced_ : applicants_).forget(from, handshake.disk);
   (applies ? applicants_ : announced_)
       .hear({.node = from,
-             .disk = introduction.disk,
-             .feature_level_max = introduction.feature_level_max,
-             .address = introduction.address,
+             .disk = handshake.disk,
+             .feature_level_max = handshake.feature_level_max,
+             .address = handshake.address,
              .heard = now,
-             .founding_level = introduction.founding_level});
+             .founding_level = handshake.founding_level});
 }
 
-void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
-                                  IdentityOutput& output) {
-  const DisksOfCluster& list = introduction.list;
+void DiskIdentity::on_member_list(NodeId from, const Handshake& handshake, IdentityOutput& output) {
+  const DisksOfCluster& list = handshake.list;
   if (list.cluster == 0 || (list_.cluster != 0 && list.cluster != list_.cluster)) {
     return;
   }
@@ -208,16 +205,16 @@ void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
   if (list.version > heard_.version || (names_it && list.cluster != heard_.cluster)) {
     heard_ = list;
   }
-  switch (standing_) {
-    case DiskStanding::waiting:
+  switch (state_) {
+    case DiskMemberState::waiting:
       expected_ = expected_ || (names_it && list.version >= since_);
       if (!names_it && member != nullptr && member->disk != 0) {
         log_refusal(lost_disk, from, output);
       }
       return;
-    case DiskStanding::founding:
+    case DiskMemberState::founding:
       if (names_it) {
-        note_members(from, introduction, output);
+        record_members(from, handshake, output);
         // The member list names this disk, so the disk is one of the cluster's founders.
         become_member(0, output);
       } else if (member != nullptr && member->disk != 0) {
@@ -226,11 +223,11 @@ void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
         begin_waiting(removed, from, output);
       }
       return;
-    case DiskStanding::member:
+    case DiskMemberState::member:
       // This replica may have been removed while it was away, and it is always safe to stop voting.
       // If the replica has no member list of its own, it believes only a founder whose disk it has
       // recorded. Any other sender may belong to another cluster.
-      if ((list_.cluster != 0 || first_disk_of(from) == introduction.disk) &&
+      if ((list_.cluster != 0 || first_disk_of(from) == handshake.disk) &&
           list.version > std::max(list_.version, since_) && !names_it &&
           (member == nullptr || member->disk != 0)) {
         since_ = list.version;
@@ -240,9 +237,9 @@ void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
   }
 }
 
-void DiskIdentity::answer(NodeId from, const Introduction& asked, IdentityOutput& output) {
+void DiskIdentity::answer(NodeId from, const Handshake& asked, IdentityOutput& output) {
   const DiskOfMember* const member = list_.find(from);
-  Introduction told = introduction();
+  Handshake told = handshake();
   told.answers = true;
   told.start = own_start();
   told.history = history_;
@@ -253,7 +250,7 @@ void DiskIdentity::answer(NodeId from, const Introduction& asked, IdentityOutput
     const auto known = disks_.find(from);
     if (known != disks_.end()) {
       told.noted = known->second;
-    } else if (asked.standing == DiskStanding::founding) {
+    } else if (asked.state == DiskMemberState::founding) {
       disks_[from] = told.noted = asked.disk;
       output.record(note_of(from));
     }
@@ -261,15 +258,15 @@ void DiskIdentity::answer(NodeId from, const Introduction& asked, IdentityOutput
   output.send(from, told);
 }
 
-void DiskIdentity::on_answer(Instant now, NodeId from, const Introduction& answer,
+void DiskIdentity::on_answer(Instant now, NodeId from, const Handshake& answer,
                              IdentityOutput& output) {
-  if (standing_ != DiskStanding::founding || !is_founder(from)) {
+  if (state_ != DiskMemberState::founding || !is_founder(from)) {
     return;
   }
   if (answer.noted == disk()) {
     cannot_vouch_.erase(from);
     vouchers_.insert(from);
-    note_members(from, answer, output);
+    record_members(from, answer, output);
     return become_member_if_vouched_for(now, output);
   }
   if (answer.noted != 0) {
@@ -291,18 +288,17 @@ void DiskIdentity::on_answer(Instant now, NodeId from, const Introduction& answe
 
 // --- starts --------------------------------------------------------------------------------------
 
-void DiskIdentity::remember_start(NodeId of, const Introduction& introduction,
-                                  IdentityOutput& output) {
-  const DiskStart& start = introduction.start;
+void DiskIdentity::remember_start(NodeId of, const Handshake& handshake, IdentityOutput& output) {
+  const DiskStart& start = handshake.start;
   const DiskOfMember* const member = list_.find(of);
   const bool is_members = member != nullptr && member->disk != 0
                               ? member->disk == start.disk
-                              : introduction.standing == DiskStanding::member;
+                              : handshake.state == DiskMemberState::member;
   if (start.number == 0 || !is_members) {
     return;
   }
   DiskStart& known = starts_[of];
-  if (known.disk != start.disk || (known != start && introduction.history.includes(known, start))) {
+  if (known.disk != start.disk || (known != start && handshake.history.includes(known, start))) {
     known = start;
     output.record(note_of(of));
   }
@@ -310,7 +306,7 @@ void DiskIdentity::remember_start(NodeId of, const Introduction& introduction,
 
 // Checks whether the answer shows that this disk is an older copy. A disk that waits to be added is
 // checked too: it may be a copy that was taken before the original became a member.
-void DiskIdentity::compare_start(NodeId with, const Introduction& answer, IdentityOutput& output) {
+void DiskIdentity::compare_start(NodeId with, const Handshake& answer, IdentityOutput& output) {
   const DiskStart own = own_start();
   const DiskStart& known = answer.known;
   if (known.disk == own.disk && !history_.includes(known, own)) {
@@ -376,17 +372,17 @@ bool DiskIdentity::may_vouch() const {
 /// of the founders that are already members, because members no longer ask to have their IDs
 /// recorded. With these IDs, this founder can recognize a later cluster that is restored with the
 /// same nodes, and does not carry its old promises into that cluster.
-void DiskIdentity::note_members(NodeId from, const Introduction& accepted, IdentityOutput& output) {
-  const auto note = [&](NodeId node, std::uint64_t disk) {
+void DiskIdentity::record_members(NodeId from, const Handshake& accepted, IdentityOutput& output) {
+  const auto record_disk = [&](NodeId node, std::uint64_t disk) {
     if (disk != 0 && is_founder(node) && disks_.try_emplace(node, disk).second) {
       output.record(note_of(node));
     }
   };
-  if (accepted.standing == DiskStanding::member) {
-    note(from, accepted.disk);
+  if (accepted.state == DiskMemberState::member) {
+    record_disk(from, accepted.disk);
   }
   for (const DiskOfMember& member : accepted.list.members) {
-    note(member.node, accepted.list.cluster == 0 ? 0 : member.disk);
+    record_disk(member.node, accepted.list.cluster == 0 ? 0 : member.disk);
   }
 }
 
@@ -414,7 +410,7 @@ std::size_t DiskIdentity::vouchers_needed() const {
 // --- to vote, or to wait -------------------------------------------------------------------------
 
 void DiskIdentity::become_member_if_vouched_for(Instant now, IdentityOutput& output) {
-  if (standing_ == DiskStanding::founding && vouchers_.size() >= vouchers_needed() &&
+  if (state_ == DiskMemberState::founding && vouchers_.size() >= vouchers_needed() &&
       now >= founds_at_) {
     become_member(0, output);
   }
@@ -422,7 +418,7 @@ void DiskIdentity::become_member_if_vouched_for(Instant now, IdentityOutput& out
 
 void DiskIdentity::become_member(std::uint64_t since, IdentityOutput& output) {
   check(since >= since_);  // an older member list must not make the disk a member again
-  standing_ = DiskStanding::member;
+  state_ = DiskMemberState::member;
   since_ = since;
   expected_ = false;
   ask_at_ = never;
@@ -431,7 +427,7 @@ void DiskIdentity::become_member(std::uint64_t since, IdentityOutput& output) {
 
 void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput& output) {
   const bool left = is_member() && why == removed;
-  standing_ = DiskStanding::waiting;
+  state_ = DiskMemberState::waiting;
   waited_ = true;
   own_.founding_level = first_feature_level;
   // Forget which founders have vouched, so that they are asked again and learn that this disk
@@ -442,7 +438,7 @@ void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput
   ask_at_ = ask_at_ == never ? Instant{} : ask_at_;
   record_own(output);
   if (left) {
-    output.note(Level::warn, log_line("removed", by, why));
+    output.log_event(Level::warn, log_line("removed", by, why));
   } else {
     log_refusal(why, by, output);
   }
@@ -450,7 +446,7 @@ void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput
 
 void DiskIdentity::log_refusal(std::string_view why, NodeId by, IdentityOutput& output) {
   if (!std::exchange(refusal_logged_, true)) {
-    output.note(Level::error, log_line("refused", by, why));
+    output.log_event(Level::error, log_line("refused", by, why));
   }
 }
 
@@ -472,14 +468,14 @@ void DiskIdentity::tick(Instant now, IdentityOutput& output) {
     return;
   }
   ask_at_ =
-      now + options_.ask_every * (standing_ == DiskStanding::waiting ? waiting_interval_factor : 1);
+      now + options_.ask_every * (state_ == DiskMemberState::waiting ? waiting_interval_factor : 1);
   for (const NodeId node : nodes_to_ask()) {
     output.send(node, question());
   }
 }
 
-Introduction DiskIdentity::question() const {
-  Introduction question = introduction();
+Handshake DiskIdentity::question() const {
+  Handshake question = handshake();
   question.asks = true;
   question.start = own_start();
   question.history = history_;
@@ -509,7 +505,7 @@ Instant DiskIdentity::wake_at() const {
   if (is_member()) {
     return may_vote() ? mark_at_ : std::min(silent_until_, ask_at_);
   }
-  const bool listens = standing_ == DiskStanding::founding && vouchers_.size() >= vouchers_needed();
+  const bool listens = state_ == DiskMemberState::founding && vouchers_.size() >= vouchers_needed();
   return listens ? std::min(founds_at_, ask_at_) : ask_at_;
 }
 
@@ -531,17 +527,17 @@ const DisksOfCluster& DiskIdentity::newest_list() const {
   return same && heard_.version > list_.version ? heard_ : list_;
 }
 
-Introduction DiskIdentity::introduction() const {
+Handshake DiskIdentity::handshake() const {
   return {.disk = has_too_new_data() ? own_.disk : disk(),
-          .standing = standing_,
+          .state = state_,
           .list = list_,
           .feature_level_max = own_.feature_level_max,
           .address = own_.address,
           .founding_level = own_.founding_level};
 }
 
-Introduction DiskIdentity::introduction_with_founders() const {
-  Introduction own = introduction();
+Handshake DiskIdentity::handshake_with_founders() const {
+  Handshake own = handshake();
   if (own.list.cluster == 0) {
     for (const NodeId founder : founders_) {
       own.list.members.push_back({.node = founder, .disk = first_disk_of(founder), .address = {}});
@@ -563,7 +559,7 @@ std::string_view DiskIdentity::address_of(NodeId node, std::uint64_t disk) const
   return said == nullptr ? std::string_view{} : said->address;
 }
 
-bool DiskIdentity::see_feature_level(FeatureLevel level) {
+bool DiskIdentity::on_feature_level(FeatureLevel level) {
   data_level_ = std::max(data_level_, level);
   return has_too_new_data();
 }
@@ -571,14 +567,14 @@ bool DiskIdentity::see_feature_level(FeatureLevel level) {
 // A founder without its own member list ignores the lists of others, because they may belong to
 // another cluster.
 FeatureLevel DiskIdentity::feature_level() const {
-  const bool believes_others = list_.cluster != 0 || standing_ == DiskStanding::waiting;
+  const bool believes_others = list_.cluster != 0 || state_ == DiskMemberState::waiting;
   const FeatureLevel needed =
       std::max(data_level_, (believes_others ? newest_list() : list_).feature_level);
   return supports(needed) ? list_.feature_level : needed;
 }
 
 bool DiskIdentity::awaits_feature_level() const {
-  return list_.cluster == 0 && standing_ != DiskStanding::waiting && !has_too_new_data() &&
+  return list_.cluster == 0 && state_ != DiskMemberState::waiting && !has_too_new_data() &&
          std::max(own_.founding_level, data_level_) > first_feature_level;
 }
 

@@ -54,14 +54,14 @@
 
 namespace kv {
 
-enum class DiskStanding : std::uint8_t {
+enum class DiskMemberState : std::uint8_t {
   founding,  // the cluster is new, and the disk may not vote yet
   /// The disk does not belong to a member, and waits for a member list that names the disk.
   waiting,
   member,  // the disk votes for its node
 };
-constexpr DiskStanding last_of(DiskStanding) {
-  return DiskStanding::member;
+constexpr DiskMemberState last_of(DiskMemberState) {
+  return DiskMemberState::member;
 }
 
 /// The disk ID and the address of a member.
@@ -101,11 +101,11 @@ struct DisksOfCluster {
 
 /// The handshake in which a replica describes its disk to another replica. The replica sends it
 /// when a connection begins, and repeatedly while it may not vote. All three protocols use this
-/// message, and common/replica/members/introduction.h encodes it.
-struct Introduction {
+/// message, and common/replica/members/handshake.h encodes it.
+struct Handshake {
   /// The ID of the sender's disk, or 0 if the sender has no disk ID to compare.
   std::uint64_t disk = 0;
-  DiskStanding standing = DiskStanding::founding;
+  DiskMemberState state = DiskMemberState::founding;
   bool asks = false;     // the sender wants an answer
   bool answers = false;  // this message is an answer
   /// Set in an answer: the disk ID that the sender has on record for the receiver's node, or 0 if
@@ -125,10 +125,10 @@ struct Introduction {
   /// The feature level that the sender proposes for a new cluster (rule 6 at the top of this file).
   FeatureLevel founding_level = first_feature_level;
 
-  bool operator==(const Introduction&) const = default;
+  bool operator==(const Handshake&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("disk", self.disk);
-    visit("standing", self.standing);
+    visit("standing", self.state);
     visit("asks", self.asks);
     visit("answers", self.answers);
     visit("noted", self.noted);
@@ -144,8 +144,8 @@ struct Introduction {
 
 /// True if the sender waits to join a cluster, and has not received a member list from any cluster
 /// yet.
-inline bool is_of_an_empty_disk(const Introduction& introduction) {
-  return introduction.standing == DiskStanding::waiting && introduction.list.cluster == 0;
+inline bool is_of_an_empty_disk(const Handshake& handshake) {
+  return handshake.state == DiskMemberState::waiting && handshake.list.cluster == 0;
 }
 
 /// The facts about one node's disk that must survive a crash. The protocol writes them as a record.
@@ -157,8 +157,8 @@ struct DiskNote {
   DiskStart start;         // the node's latest start as a member
   // The remaining fields are set only in the note about this replica's own disk.
   bool speaks = false;  // true if the disk belongs to a member, and so may vote
-  /// True if this disk has ever had the standing `waiting`: it was started to join a cluster, or
-  /// was refused or removed. Its node may then have had an earlier disk, whose records of the
+  /// True if this disk has ever had the member state `waiting`: it was started to join a cluster,
+  /// or was refused or removed. Its node may then have had an earlier disk, whose records of the
   /// founders' disk IDs are lost. So this replica must not confirm to another founder that the
   /// founder still runs on its first disk.
   bool waited = false;
@@ -171,21 +171,20 @@ struct DiskNote {
   bool operator==(const DiskNote&) const = default;
 };
 
-/// Returns why two replicas must not exchange any messages except introductions, or nothing if they
+/// Returns why two replicas must not exchange any messages except handshakes, or nothing if they
 /// may. Both replicas compute the same result.
-std::optional<std::string_view> refusal_between(NodeId one, const Introduction& introduction_of_one,
-                                                NodeId other,
-                                                const Introduction& introduction_of_other);
+std::optional<std::string_view> refusal_between(NodeId one, const Handshake& handshake_of_one,
+                                                NodeId other, const Handshake& handshake_of_other);
 
 /// Receives the records, messages and log lines that a DiskIdentity produces.
 class IdentityOutput {
  public:
   virtual ~IdentityOutput() = default;
   virtual void record(const DiskNote& note) = 0;
-  /// Sends the introduction, but only after all earlier records are durable.
-  virtual void send(NodeId to, const Introduction& introduction) = 0;
+  /// Sends the handshake, but only after all earlier records are durable.
+  virtual void send(NodeId to, const Handshake& handshake) = 0;
   /// Writes a log line. `fields` are key=value pairs.
-  virtual void note(Level level, std::string_view fields) = 0;
+  virtual void log_event(Level level, std::string_view fields) = 0;
 };
 
 /// The value of DiskIdentity::Options::mark_after that the server programs use.
@@ -224,7 +223,7 @@ class DiskIdentity {
   void recover(const DiskNote& note);
   /// Call it if the disk holds data, even if it has no ID: the data was restored from a backup, or
   /// an old version wrote it.
-  void see_data() { has_data_ = true; }
+  void set_has_data() { has_data_ = true; }
   /// `fresh` is a random number other than 0, which becomes the disk's ID if the disk has none yet.
   /// `list` is the member list in the replica's durable state.
   void start(Instant now, std::uint64_t fresh, const DisksOfCluster& list, IdentityOutput& output);
@@ -233,12 +232,11 @@ class DiskIdentity {
 
   /// Call it when the replica's durable state has a new member list. Older lists are ignored.
   void learn(const DisksOfCluster& list, IdentityOutput& output);
-  void on_introduction(Instant now, NodeId from, const Introduction& introduction,
-                       IdentityOutput& output);
+  void on_handshake(Instant now, NodeId from, const Handshake& handshake, IdentityOutput& output);
   void tick(Instant now, IdentityOutput& output);
   /// Call it when the replica has applied a write. The call schedules an increase of
   /// DiskStart::mark (see Options::mark_after).
-  void see_write(Instant now) {
+  void on_write(Instant now) {
     if (mark_at_ == never && options_.mark_after > Duration{}) {
       mark_at_ = now + options_.mark_after;
     }
@@ -246,7 +244,7 @@ class DiskIdentity {
   /// Records that the replica's own data needs this feature level. Returns true if the program does
   /// not support the level. The replica must then stop reading and writing its data, and leave the
   /// protocol.
-  bool see_feature_level(FeatureLevel level);
+  bool on_feature_level(FeatureLevel level);
   Instant wake_at() const;
   /// Call it when the disk turns out to be an older copy, which has lost later promises. The disk
   /// gets the new ID `fresh`, which must not be 0, and waits until a member list names that ID.
@@ -259,7 +257,7 @@ class DiskIdentity {
   /// True if another replica remembers a start that this disk lacks, so the disk is an older copy.
   /// The protocol must then call disown().
   bool is_older_copy() const { return is_older_copy_; }
-  DiskStanding standing() const { return standing_; }
+  DiskMemberState state() const { return state_; }
   /// Returns the ID of this replica's disk. start() or recover() must have been called.
   std::uint64_t disk() const;
   /// Returns the version of the member list that accepted this disk, or 0 for a founder's disk.
@@ -274,19 +272,19 @@ class DiskIdentity {
   /// Returns the newest known member list, which may come from another replica. Use the list to
   /// find the other members, but not to count votes.
   const DisksOfCluster& newest_list() const;
-  /// Returns the introduction to send when a connection begins. Its disk ID may be 0 if this
+  /// Returns the handshake to send when a connection begins. Its disk ID may be 0 if this
   /// program could not start because its data needs a higher feature level.
-  Introduction introduction() const;
-  /// Returns the value for MemberList::introduction. Before there is a member list, the result
+  Handshake handshake() const;
+  /// Returns the value for MemberList::handshake. Before there is a member list, the result
   /// includes the disk IDs that this replica has recorded for the founders (the cluster's first
   /// members). The transport can then refuse a founder that appears with a different disk ID.
-  Introduction introduction_with_founders() const;
+  Handshake handshake_with_founders() const;
   /// Returns the number of recorded disk IDs. When the number rises, the result of
-  /// introduction_with_founders() has changed.
+  /// handshake_with_founders() has changed.
   std::size_t disks_noted() const { return disks_.size(); }
-  /// Returns introduction() with a request for an answer. Send it only after all earlier records
+  /// Returns handshake() with a request for an answer. Send it only after all earlier records
   /// are durable.
-  Introduction question() const;
+  Handshake question() const;
   NodeId self() const { return self_; }
   /// Returns the announcements of the nodes that wait to become members.
   const Announcements& applicants() const { return applicants_; }
@@ -322,21 +320,21 @@ class DiskIdentity {
   std::vector<DiskNote> notes() const;
 
  private:
-  bool is_member() const { return standing_ == DiskStanding::member; }
+  bool is_member() const { return state_ == DiskMemberState::member; }
   bool is_founder(NodeId node) const;
   bool may_vouch() const;
-  void note_members(NodeId from, const Introduction& accepted, IdentityOutput& output);
+  void record_members(NodeId from, const Handshake& accepted, IdentityOutput& output);
   FeatureLevel offer_of(NodeId node, std::uint64_t disk) const;
   std::size_t vouchers_needed() const;
-  void answer(NodeId from, const Introduction& asked, IdentityOutput& output);
-  void on_member_list(NodeId from, const Introduction& introduction, IdentityOutput& output);
-  void on_answer(Instant now, NodeId from, const Introduction& answer, IdentityOutput& output);
+  void answer(NodeId from, const Handshake& asked, IdentityOutput& output);
+  void on_member_list(NodeId from, const Handshake& handshake, IdentityOutput& output);
+  void on_answer(Instant now, NodeId from, const Handshake& answer, IdentityOutput& output);
   bool compares_starts() const { return options_.silent_at_start > Duration{}; }
-  void remember_start(NodeId of, const Introduction& introduction, IdentityOutput& output);
-  void compare_start(NodeId with, const Introduction& answer, IdentityOutput& output);
+  void remember_start(NodeId of, const Handshake& handshake, IdentityOutput& output);
+  void compare_start(NodeId with, const Handshake& answer, IdentityOutput& output);
   DiskStart own_start() const;
   void raise_mark(IdentityOutput& output);
-  void on_announcement(Instant now, NodeId from, const Introduction& introduction);
+  void on_announcement(Instant now, NodeId from, const Handshake& handshake);
   DiskNote note_of(NodeId node) const;
   std::vector<NodeId> others() const;
   void become_member_if_vouched_for(Instant now, IdentityOutput& output);
@@ -352,7 +350,7 @@ class DiskIdentity {
   const Options options_;
   /// The IDs of the founders' first disks, and the ID of this replica's own disk.
   std::map<NodeId, std::uint64_t> disks_;
-  DiskStanding standing_ = DiskStanding::founding;
+  DiskMemberState state_ = DiskMemberState::founding;
   bool waited_ = false;
   std::uint64_t since_ = 0;
   bool expected_ = false;

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 
 namespace kv {
 
@@ -14,11 +14,11 @@ class WiredDiskIdentity::Output final : public IdentityOutput {
   Output(WiredDiskIdentity& identity, Effects& out) : identity_(identity), out_(out) {}
 
   void record(const DiskNote& note) override { out_.records.push_back(identity_.record_of(note)); }
-  void send(NodeId to, const Introduction& introduction) override {
-    out_.send_after_sync(to, wire::encode_introduction(introduction));
+  void send(NodeId to, const Handshake& handshake) override {
+    out_.send_after_sync(to, wire::encode_handshake(handshake));
   }
-  void note(Level level, std::string_view fields) override {
-    if (level >= identity_.note_level_) {
+  void log_event(Level level, std::string_view fields) override {
+    if (level >= identity_.log_level_) {
       out_.notes.push_back({level, std::string{fields}});
     }
   }
@@ -39,10 +39,10 @@ void WiredDiskIdentity::learn(const DisksOfCluster& list, Effects& out) {
   DiskIdentity::learn(list, output);
 }
 
-void WiredDiskIdentity::on_introduction(Instant now, NodeId from, const Introduction& introduction,
-                                        Effects& out) {
+void WiredDiskIdentity::on_handshake(Instant now, NodeId from, const Handshake& handshake,
+                                     Effects& out) {
   Output output{*this, out};
-  DiskIdentity::on_introduction(now, from, introduction, output);
+  DiskIdentity::on_handshake(now, from, handshake, output);
 }
 
 void WiredDiskIdentity::tick(Instant now, Effects& out) {
@@ -55,15 +55,14 @@ void WiredDiskIdentity::disown(std::uint64_t fresh, Effects& out) {
   DiskIdentity::disown(fresh, {}, output);
 }
 
-void WiredDiskIdentity::introduce_to(NodeId node, Effects& out) const {
-  out.send_after_sync(node, wire::encode_introduction(introduction()));
+void WiredDiskIdentity::send_handshake_to(NodeId node, Effects& out) const {
+  out.send_after_sync(node, wire::encode_handshake(handshake()));
 }
 
 void WiredDiskIdentity::add_missed_members(std::vector<Member>& members) const {
   for (const DiskOfMember& each : newest_list().members) {
     if (std::ranges::find(members, each.node, &Member::node) == members.end()) {
-      members.push_back(
-          {.node = each.node, .address = each.address, .standing = MemberStanding::voter});
+      members.push_back({.node = each.node, .address = each.address, .state = MemberState::voter});
     }
   }
 }

@@ -21,22 +21,22 @@ namespace kv {
 
 class WiredDiskIdentity : public DiskIdentity {
  public:
-  /// Log lines below `note_level` are dropped. For the other parameters, see DiskIdentity.
+  /// Log lines below `log_level` are dropped. For the other parameters, see DiskIdentity.
   WiredDiskIdentity(NodeId self, std::vector<NodeId> founders, Options options,
-                    Level note_level = Level::debug)
-      : DiskIdentity(self, std::move(founders), options), note_level_(note_level) {}
+                    Level log_level = Level::debug)
+      : DiskIdentity(self, std::move(founders), options), log_level_(log_level) {}
   WiredDiskIdentity(const WiredDiskIdentity&) = default;
   virtual ~WiredDiskIdentity() = default;
 
   // These are the events of DiskIdentity:
   void start(Instant now, std::uint64_t fresh, const DisksOfCluster& list, Effects& out);
   void learn(const DisksOfCluster& list, Effects& out);
-  void on_introduction(Instant now, NodeId from, const Introduction& introduction, Effects& out);
+  void on_handshake(Instant now, NodeId from, const Handshake& handshake, Effects& out);
   void tick(Instant now, Effects& out);
   void disown(std::uint64_t fresh, Effects& out);
 
-  /// Sends introduction() to a node that has not asked for it.
-  void introduce_to(NodeId node, Effects& out) const;
+  /// Sends handshake() to a node that has not asked for it.
+  void send_handshake_to(NodeId node, Effects& out) const;
   /// Appends the members of newest_list() that `members` lacks, as voters. This replica may have
   /// missed their joining, and its transport must still reach them.
   void add_missed_members(std::vector<Member>& members) const;
@@ -47,7 +47,7 @@ class WiredDiskIdentity : public DiskIdentity {
   /// Returns the protocol's record for `note`. Each call's result goes into Effects::records.
   virtual Bytes record_of(const DiskNote& note) = 0;
 
-  const Level note_level_;
+  const Level log_level_;
 };
 
 }  // namespace kv

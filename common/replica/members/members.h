@@ -24,24 +24,24 @@
 
 namespace kv {
 
-enum class MemberStanding : std::uint8_t {
+enum class MemberState : std::uint8_t {
   joining,  // not a member yet; the others accept its messages so that it can join
   learner,  // receives all data, but has no vote
   voter,
   leaving,  // still votes until the running change is done
 };
-constexpr MemberStanding last_of(MemberStanding) {
-  return MemberStanding::leaving;
+constexpr MemberState last_of(MemberState) {
+  return MemberState::leaving;
 }
-constexpr std::string_view name_of(MemberStanding standing) {
-  switch (standing) {
-    case MemberStanding::joining:
+constexpr std::string_view name_of(MemberState state) {
+  switch (state) {
+    case MemberState::joining:
       return "joining";
-    case MemberStanding::learner:
+    case MemberState::learner:
       return "learner";
-    case MemberStanding::voter:
+    case MemberState::voter:
       return "voter";
-    case MemberStanding::leaving:
+    case MemberState::leaving:
       return "leaving";
   }
   return "?";
@@ -51,13 +51,13 @@ struct Member {
   NodeId node;
   /// The RPC address as HOST:PORT. If it is empty, the peers use the address in their --peers.
   std::string address;
-  MemberStanding standing = MemberStanding::voter;
+  MemberState state = MemberState::voter;
 
   bool operator==(const Member&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("node", self.node.value);
     visit("address", self.address);
-    visit("standing", self.standing);
+    visit("standing", self.state);
   }
 };
 
@@ -66,7 +66,7 @@ struct MemberList {
   std::vector<Member> members;
   /// The description of its disk that this replica sends to its peers. Only the host uses it, and
   /// operators don't see it.
-  Introduction introduction;
+  Handshake handshake;
   /// The nodes that this replica is adding now, at the addresses that the operator gave. They are
   /// in `members` too. Only the host uses this field.
   std::vector<Member> invited;
@@ -74,7 +74,7 @@ struct MemberList {
   FeatureLevel feature_level = first_feature_level;
 
   /// True if this replica's program is too old for the cluster. The replica then serves no clients.
-  bool is_too_old() const { return feature_level > introduction.feature_level_max; }
+  bool is_too_old() const { return feature_level > handshake.feature_level_max; }
 
   bool operator==(const MemberList&) const = default;
   static void fields(auto& self, auto& visit) {

@@ -44,7 +44,7 @@ void PeerTable::meet(const MemberList& members) {
   invited_ = addresses(members.invited);
   const auto own = std::ranges::find(members.members, self_, &Member::node);
   listed_at_ = own == members.members.end() ? std::string{} : own->address;
-  own_ = members.introduction;
+  own_ = members.handshake;
   learn(own_.list);
 }
 
@@ -54,13 +54,13 @@ std::uint64_t PeerTable::cluster() const {
 }
 
 bool PeerTable::awaits_invitation() const {
-  if (own_.disk == 0 || own_.standing != DiskStanding::waiting || cluster() != 0) {
+  if (own_.disk == 0 || own_.state != DiskMemberState::waiting || cluster() != 0) {
     return false;
   }
   // A cluster that has no ID yet may begin to add this replica. But without an ID, this replica
   // can't tell that cluster from others. So as soon as a process with a cluster ID is connected,
   // the replica waits to be invited again.
-  const auto has_id = [](const Process& process) { return process.introduction.list.cluster != 0; };
+  const auto has_id = [](const Process& process) { return process.handshake.list.cluster != 0; };
   return !joins_ ||
          std::ranges::any_of(links_, [&](const auto& each) { return has_id(each.second); }) ||
          std::ranges::any_of(callers_,
@@ -70,12 +70,12 @@ bool PeerTable::awaits_invitation() const {
 /// Assigns this replica's disk to a cluster, if the disk waits to be added. The first cluster wins,
 /// because some of its data may be on this disk already.
 void PeerTable::join(std::uint64_t cluster) {
-  if (own_.standing == DiskStanding::waiting && this->cluster() == 0) {
+  if (own_.state == DiskMemberState::waiting && this->cluster() == 0) {
     joins_ = cluster;
   }
 }
 
-/// Adopts `list` if it is newer. Introductions carry only committed lists, so a list from any
+/// Adopts `list` if it is newer. Handshakes carry only committed lists, so a list from any
 /// process of the cluster can be trusted.
 void PeerTable::learn(const DisksOfCluster& list) {
   if (list.cluster == 0) {
@@ -98,7 +98,7 @@ std::uint64_t PeerTable::listed_disk(NodeId node) const {
 }
 
 bool PeerTable::is_listed(const Process& process) const {
-  const Introduction& its = process.introduction;
+  const Handshake& its = process.handshake;
   return its.disk != 0 && its.disk == listed_disk(process.node) &&
          (its.list.cluster == 0 || its.list.cluster == cluster());
 }
@@ -108,22 +108,22 @@ bool PeerTable::is_listed(const Process& process) const {
 bool PeerTable::has_met_another_disk(const Process& process) const {
   const DiskOfMember* const met = own_.list.find(process.node);
   return own_.list.cluster == 0 && met != nullptr && met->disk != 0 &&
-         met->disk != process.introduction.disk;
+         met->disk != process.handshake.disk;
 }
 
 // --- refusals ------------------------------------------------------------------------------------
 
 std::optional<std::string_view> PeerTable::refusal_of_cluster(const Process& process) const {
-  if (own_.list.cluster == 0 && cluster() != 0 && process.introduction.list.cluster != cluster() &&
+  if (own_.list.cluster == 0 && cluster() != 0 && process.handshake.list.cluster != cluster() &&
       !is_listed(process)) {
     return joins_another_cluster;
   }
-  const Introduction& its = process.introduction;
+  const Handshake& its = process.handshake;
   if (is_restored_ && has_met_other_disks(self_, own_, process.node, its)) {
     return of_another_restore;
   }
-  if (its.list.cluster == 0 && own_.standing != DiskStanding::waiting &&
-      its.standing == DiskStanding::member && has_met_another_disk(process)) {
+  if (its.list.cluster == 0 && own_.state != DiskMemberState::waiting &&
+      its.state == DiskMemberState::member && has_met_another_disk(process)) {
     return of_another_founding;
   }
   return refusal_between(process.node, its, self_, own_);
@@ -157,9 +157,9 @@ std::optional<std::string_view> PeerTable::refusal_of_caller(const Process& call
   if (const auto why = refusal_of_cluster(caller); why || is_listed(caller)) {
     return why;
   }
-  const Introduction& its = caller.introduction;
+  const Handshake& its = caller.handshake;
   if (invited_.contains(caller.node) && uses_link(caller.node) &&
-      links_.at(caller.node).introduction.disk == its.disk) {
+      links_.at(caller.node).handshake.disk == its.disk) {
     return std::nullopt;
   }
   if (!address_in(invited_, caller.node).empty()) {
@@ -171,14 +171,14 @@ std::optional<std::string_view> PeerTable::refusal_of_caller(const Process& call
   // Accept any member of this cluster, even if this replica's member list lacks it. The members may
   // have changed without this replica's knowledge.
   const bool is_guest =
-      cluster() != 0 && its.list.cluster == cluster() && its.standing != DiskStanding::waiting;
-  const bool is_waiting = own_.disk != 0 && own_.standing == DiskStanding::waiting;
+      cluster() != 0 && its.list.cluster == cluster() && its.state != DiskMemberState::waiting;
+  const bool is_waiting = own_.disk != 0 && own_.state == DiskMemberState::waiting;
   return members_.contains(caller.node) || is_guest || is_waiting ? std::nullopt
                                                                   : std::optional{no_peer};
 }
 
-/// Decides whether the replica still gets the introduction (handshake) of a refused process. The
-/// introduction is useful if it brings a newer member list, or shows that this replica must not
+/// Decides whether the replica still gets the handshake of a refused process. The
+/// handshake is useful if it brings a newer member list, or shows that this replica must not
 /// vote. But it is withheld while that node is being added, because the replica could mistake the
 /// refused process for the new member.
 PeerTable::Verdict PeerTable::verdict(const Process& process,
@@ -189,9 +189,9 @@ PeerTable::Verdict PeerTable::verdict(const Process& process,
   const FailureReason reason = refusal == no_peer ? FailureReason::no_peer : FailureReason::other;
   if (refusal == joins_another_cluster || refusal == of_another_restore ||
       invited_.contains(process.node)) {
-    return {.refusal = refusal, .introduces = false, .reason = reason};
+    return {.refusal = refusal, .delivers_handshake = false, .reason = reason};
   }
-  const DisksOfCluster& list = process.introduction.list;
+  const DisksOfCluster& list = process.handshake.list;
   const bool is_newer = list.cluster != 0 && list.version > own_.list.version;
   return {refusal, is_newer || refusal_of_cluster(process), reason};
 }
@@ -199,11 +199,10 @@ PeerTable::Verdict PeerTable::verdict(const Process& process,
 // --- callers -------------------------------------------------------------------------------------
 
 PeerTable::Verdict PeerTable::on_hello(Instant now, Connection connection, NodeId node,
-                                       const Introduction& introduction,
-                                       const std::string& address) {
+                                       const Handshake& handshake, const std::string& address) {
   callers_.erase(connection);
-  learn(introduction.list);
-  const Process caller{.node = node, .introduction = introduction, .address = address};
+  learn(handshake.list);
+  const Process caller{.node = node, .handshake = handshake, .address = address};
   if (const auto why = refusal_of_caller(caller)) {
     return verdict(caller, why);
   }
@@ -217,18 +216,18 @@ PeerTable::Verdict PeerTable::on_hello(Instant now, Connection connection, NodeI
 }
 
 std::optional<std::string_view> PeerTable::on_poll(Instant now, Connection connection,
-                                                   const Introduction& introduction, bool invites) {
+                                                   const Handshake& handshake, bool invites) {
   const auto found = callers_.find(connection);
   if (found == callers_.end()) {
     return no_hello;
   }
   Caller& caller = found->second;
-  caller.process.introduction = introduction;
+  caller.process.handshake = handshake;
   caller.heard = now;
   if (invites) {
-    join(introduction.list.cluster);
+    join(handshake.list.cluster);
   }
-  learn(introduction.list);
+  learn(handshake.list);
   if (const auto why = refusal_of_caller(caller.process)) {
     callers_.erase(found);
     return why;
@@ -259,10 +258,10 @@ bool PeerTable::hears(Connection connection, NodeId node) const {
 // --- where messages go ---------------------------------------------------------------------------
 
 PeerTable::Verdict PeerTable::on_welcome(NodeId node, const std::string& address,
-                                         const Introduction& introduction) {
+                                         const Handshake& handshake) {
   links_.erase(node);
-  learn(introduction.list);
-  const Process callee{.node = node, .introduction = introduction, .address = address};
+  learn(handshake.list);
+  const Process callee{.node = node, .handshake = handshake, .address = address};
   const auto why = refusal_of_link(callee);
   if (!why) {
     links_[node] = callee;
@@ -295,8 +294,8 @@ bool PeerTable::uses_link(NodeId node) const {
 }
 
 bool PeerTable::needs_return_path(const Process& caller) const {
-  const Introduction& its = caller.introduction;
-  if (its.disk != 0 && its.standing == DiskStanding::founding && !has_met_another_disk(caller)) {
+  const Handshake& its = caller.handshake;
+  if (its.disk != 0 && its.state == DiskMemberState::founding && !has_met_another_disk(caller)) {
     return false;
   }
   return !uses_link(caller.node) || (is_listed(caller) && !is_listed(links_.at(caller.node)) &&
@@ -344,8 +343,7 @@ void PeerTable::store_address(Connection connection, const Process& caller) {
   const auto earlier = callers_.find(stored.connection);
   if (connection >= stored.connection || earlier == callers_.end() ||
       !is_listed(earlier->second.process)) {
-    stored = {
-        .disk = caller.introduction.disk, .connection = connection, .address = caller.address};
+    stored = {.disk = caller.handshake.disk, .connection = connection, .address = caller.address};
   }
 }
 

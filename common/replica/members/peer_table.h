@@ -13,7 +13,7 @@
 //    other disks that claim the same node are refused.
 // 3. A replica that adds a node *invites* the process at the address that the operator gave.
 //    Meanwhile the invited process gets the node's messages, and other unlisted disks are refused.
-// 4. A waiting disk without a cluster exchanges only introductions, until a cluster invites it or
+// 4. A waiting disk without a cluster exchanges only handshakes, until a cluster invites it or
 //    lists it. From then on it belongs to that cluster.
 // 5. Messages go over the connection that this replica opened to the node: its *link*. If the link
 //    is down or leads to the wrong disk, they go back over a connection that the node opened: a
@@ -61,7 +61,7 @@ class PeerTable {
 
   struct Verdict {
     std::optional<std::string_view> refusal{};    // nothing if messages may pass
-    bool introduces = true;                       // whether the replica gets the introduction
+    bool delivers_handshake = true;               // whether the replica gets the handshake
     FailureReason reason = FailureReason::other;  // the code of `refusal`
   };
 
@@ -73,19 +73,19 @@ class PeerTable {
   /// Sets the addresses from --peers.
   void know(Addresses flags) { flags_ = std::move(flags); }
   /// Records that this replica's directory was made by `quintet restore`.
-  void see_restored() { is_restored_ = true; }
+  void set_restored() { is_restored_ = true; }
   void meet(const MemberList& members);
 
   // Connections that other processes opened. The table forgets a connection that it refuses.
 
   /// Handles the first message on a connection. `address` is the address at which the caller says
   /// that it listens, and may be empty.
-  Verdict on_hello(Instant now, Connection connection, NodeId node,
-                   const Introduction& introduction, const std::string& address);
-  /// Handles a poll, in which the caller repeats its introduction and offers its connection as a
+  Verdict on_hello(Instant now, Connection connection, NodeId node, const Handshake& handshake,
+                   const std::string& address);
+  /// Handles a poll, in which the caller repeats its handshake and offers its connection as a
   /// return path. Returns the reason for a refusal.
   std::optional<std::string_view> on_poll(Instant now, Connection connection,
-                                          const Introduction& introduction, bool invites);
+                                          const Handshake& handshake, bool invites);
   /// Call it when messages, or parts of one, arrive. They count as a sign of life, because polls
   /// may wait behind a long message in either direction.
   void on_bytes(Instant now, Connection connection);
@@ -94,8 +94,8 @@ class PeerTable {
 
   // Links: the connections that this replica opened.
 
-  /// Call it whenever the process that was dialled at `address` sends its introduction.
-  Verdict on_welcome(NodeId node, const std::string& address, const Introduction& introduction);
+  /// Call it whenever the process that was dialled at `address` sends its handshake.
+  Verdict on_welcome(NodeId node, const std::string& address, const Handshake& handshake);
   void on_link_lost(NodeId node);
   /// Call it when the port at `address` has refused a connection. Returns true if the replica
   /// should be told that the node's process has ended. That is the case if the last link to the
@@ -104,7 +104,7 @@ class PeerTable {
 
   // Queries.
 
-  const Introduction& own() const { return own_; }
+  const Handshake& own() const { return own_; }
   /// Returns the nodes to dial, each with the addresses to try in order. A node with a route has
   /// only that address. Otherwise an invited node has only the address of the invitation. Any other
   /// node has the address that its listed disk announced, then the one in the member list, then the
@@ -114,7 +114,7 @@ class PeerTable {
   /// Whether this replica is adding `node` to its cluster, and expects the node at `address`.
   bool invites(NodeId node, const std::string& address) const;
   /// True while this replica waits for a cluster to add it (rule 4 above). Meanwhile only
-  /// introductions may pass, in both directions.
+  /// handshakes may pass, in both directions.
   bool awaits_invitation() const;
   /// Whether messages from `node` may arrive over this connection.
   bool hears(Connection connection, NodeId node) const;
@@ -135,7 +135,7 @@ class PeerTable {
   /// The other end of a connection.
   struct Process {
     NodeId node;
-    Introduction introduction;
+    Handshake handshake;
     std::string address;  // the address that a caller announced, or that a link dialled
   };
   struct Caller {
@@ -178,7 +178,7 @@ class PeerTable {
   Addresses members_;      // the other members' addresses, which may be empty
   Addresses invited_;      // the addresses of the nodes being added, which may be empty
   std::string listed_at_;  // this replica's address in the member list
-  Introduction own_;
+  Handshake own_;
   /// The ID of the cluster that has invited or listed this waiting disk (rule 4). 0 if that cluster
   /// has no ID yet.
   std::optional<std::uint64_t> joins_;

@@ -82,7 +82,7 @@ std::vector<Member> PendingChange::invited() const {
   if (!state_ || what().verb != MemberVerb::add) {
     return {};
   }
-  return {{what().node, what().address, MemberStanding::joining}};
+  return {{what().node, what().address, MemberState::joining}};
 }
 
 }  // namespace kv

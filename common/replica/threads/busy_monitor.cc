@@ -35,7 +35,7 @@ void BusyMonitor::run(PeerTransport& transport, Threaded* threaded) {
     if (reading.state == WorkMeter::State::busy) {
       length = std::max(length, reading.length);
       if (threaded != nullptr) {
-        threaded->see_busy_host(reading.length);
+        threaded->on_busy_host(reading.length);
       }
     }
     if (length > Duration{}) {

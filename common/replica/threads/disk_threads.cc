@@ -43,7 +43,7 @@ void DiskThreads::join(storage::DiskJob job) {
   }
 }
 
-void DiskThreads::tell_progress(bool at_rest) {
+void DiskThreads::report_progress(bool at_rest) {
   if (at_rest && options_.on_rest) {
     options_.on_rest();
   } else {

@@ -36,7 +36,7 @@ class DiskThreads final : public storage::DiskDriver {
   void lock() override QUINTET_ACQUIRES(mutex_) { mutex_.lock(); }
   void unlock() override QUINTET_RELEASES(mutex_) { mutex_.unlock(); }
   void wake(storage::DiskJob job) override;
-  void tell_progress(bool at_rest) override;
+  void report_progress(bool at_rest) override;
   void fail(const std::string& why) override { options_.fatal(why); }
 
  private:

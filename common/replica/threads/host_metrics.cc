@@ -78,7 +78,7 @@ void HostMetrics::log_totals(Instant now) {
   } else if (now >= totals_due_) {
     activity_logged_ = counts_.activity();
     totals_due_ = never;
-    note(Level::info, totals_line(counts_, journal_->syncs()));
+    log_event(Level::info, totals_line(counts_, journal_->syncs()));
   }
 }
 
@@ -95,10 +95,11 @@ void HostMetrics::flush_log(Instant now) {
 
 void HostMetrics::log_stop() {
   if (counts_.activity() > 0) {
-    note(Level::info, totals_line(counts_, journal_->syncs()));
+    log_event(Level::info, totals_line(counts_, journal_->syncs()));
   }
-  note(Level::info,
-       wire::LogFields{}.add("event", "stopped").add("records", journal_->next_record()).text());
+  log_event(
+      Level::info,
+      wire::LogFields{}.add("event", "stopped").add("records", journal_->next_record()).text());
   writer_.flush();
 }
 
@@ -118,7 +119,7 @@ void HostMetrics::on_sends(std::span<const Send> sends, std::uint64_t first_msg)
     }
     has_sent_clients_read_ |= seen.asks_for_client;
     if (logs(seen)) {
-      note(Level::debug, send_line(&replica_, msg, send));
+      log_event(Level::debug, send_line(&replica_, msg, send));
     }
     ++msg;
   }
@@ -135,8 +136,8 @@ void HostMetrics::on_message(const PeerMessage& message) {
   const MessageLabel label = label_of(&replica_, message.bytes);
   write_awaits_records_ |= label.purpose == MessagePurpose::write;
   if (logs(traffic_.receive(message.from, label, (message.msg & clients_read) != 0))) {
-    note(Level::debug,
-         receive_line(&replica_, message.msg & ~clients_read, message.from, message.bytes));
+    log_event(Level::debug,
+              receive_line(&replica_, message.msg & ~clients_read, message.from, message.bytes));
   }
 }
 
@@ -226,8 +227,9 @@ void HostMetrics::count_syncs() {
   const std::uint64_t syncs = journal_->syncs();
   counts_.write_syncs.add(are_for_writes ? syncs - syncs_seen_ : 0);
   if (writer_.wants(Level::debug)) {
-    note(Level::debug,
-         wire::LogFields{}.add("event", "sync").add("records", durable - durable_seen_).text());
+    log_event(
+        Level::debug,
+        wire::LogFields{}.add("event", "sync").add("records", durable - durable_seen_).text());
   }
   durable_seen_ = durable;
   syncs_seen_ = syncs;

@@ -28,7 +28,7 @@ class HostMetrics {
 
   ReplicaCounts& counts() { return counts_; }
   const ReplicaCounts& counts() const { return counts_; }
-  void note(Level level, std::string_view fields) { writer_.write(level, fields); }
+  void log_event(Level level, std::string_view fields) { writer_.write(level, fields); }
 
   /// Counts the input of a turn, and numbers its requests. The server's own reads (health probes
   /// and scans for expired keys) get numbers too, but count neither as requests nor as answers.
@@ -46,7 +46,7 @@ class HostMetrics {
   /// about a health probe. Returns 0 if none does.
   std::uint64_t take_message_mark();
 
-  // The following functions correspond to the hooks of HostDriver.
+  // The following functions correspond to the hooks of LoopEnvironment.
   void on_call();
   void on_message(const PeerMessage& message);
   void on_request(const WaitingRequest& request);

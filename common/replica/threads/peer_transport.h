@@ -38,8 +38,8 @@ class PeerTransport {
   /// Sets the replicas that the transport talks to. The transport also accepts other replicas of
   /// the same cluster that connect to it. Call it from the thread that sends.
   ///
-  /// When two replicas connect, each gets the other's introduction as a message
-  /// (common/replica/members/introduction.h). common/replica/members/peer_table.h decides which
+  /// When two replicas connect, each gets the other's handshake as a message
+  /// (common/replica/members/handshake.h). common/replica/members/peer_table.h decides which
   /// further messages pass. A transport whose replicas never change need not implement this.
   virtual void meet(const MemberList& /*members*/) {}
 

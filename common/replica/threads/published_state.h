@@ -9,7 +9,7 @@
 
 #include "common/core/mutex.h"
 #include "common/kv/service.h"
-#include "common/replica/loop/host_driver.h"
+#include "common/replica/loop/loop_environment.h"
 #include "common/replica/members/members.h"
 
 namespace kv::host {

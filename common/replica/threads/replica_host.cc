@@ -8,7 +8,7 @@
 #include "common/os/guest/anchored_path.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/thread_name.h"
-#include "common/replica/threads/replica_host_driver.h"
+#include "common/replica/threads/turn_runner.h"
 #include "common/storage/capped_disk.h"
 #include "common/wire/logfmt.h"
 
@@ -23,7 +23,7 @@ Result<> check_options(const ReplicaHost::Options& options) {
   }
   if (options.snapshot_rule && !options.snapshot_rule->is_valid()) {
     return Error{
-        "snapshot_rule: journal_bytes_least must be from 64 KiB to 1 TiB, work_least above 0, and "
+        "snapshot_rule: journal_bytes_min must be from 64 KiB to 1 TiB, work_min above 0, and "
         "idle_after at least 1 ms"};
   }
   for (const ReplicaGauge& gauge : options.gauges) {
@@ -42,7 +42,7 @@ Result<> check_options(const ReplicaHost::Options& options) {
 
 void bound_durations(ReplicaHost::Options& options) {
   for (Duration* const each :
-       {&options.patience, &options.drain_patience, &options.snapshot_retry,
+       {&options.request_timeout, &options.drain_timeout, &options.snapshot_retry,
         &options.snapshot_ask_again, &options.snapshot_late, &options.full_retry,
         &options.outage_ask_again, &options.outage_known_after}) {
     *each = bounded(*each);
@@ -67,11 +67,11 @@ Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica>
   if (options.anchors_directory && dynamic_cast<SystemDisk*>(&disk) != nullptr) {
     options.directory = anchored(options.directory);
   }
-  std::unique_ptr<Driver> driver;
+  std::unique_ptr<TurnRunner> driver;
   const auto started = try_start([&]() -> Result<> {
     // `::new` bypasses the class's own operator delete, so that the global one frees the memory if
     // the constructor throws.
-    driver.reset(::new Driver{std::move(replica), transport, log, std::move(options)});
+    driver.reset(::new TurnRunner{std::move(replica), transport, log, std::move(options)});
     if (auto prepared = driver->prepare_failures(); !prepared) {
       return prepared;
     }
@@ -89,18 +89,18 @@ Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica>
 
 // --- start and stop ------------------------------------------------------------------------------
 
-ReplicaHost::Driver::Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log,
-                            Options options)
+ReplicaHost::TurnRunner::TurnRunner(std::unique_ptr<Replica> replica, PeerTransport& transport,
+                                    Log& log, Options options)
     : replica_(std::move(replica)),
       transport_(transport),
       options_(std::move(options)),
       inbox_({options_.requests_max, options_.request_bytes_max, options_.message_bytes_max}),
       snapshot_thread_({.on_progress = [this] { inbox_.request_turn(); },
-                        .fatal = std::bind_front(&Driver::fail, this)}),
+                        .fatal = std::bind_front(&TurnRunner::fail, this)}),
       published_(options_.gauges.size()),
       metrics_(*replica_, log) {}
 
-Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
+Result<> ReplicaHost::TurnRunner::open_directory(Disk& disk) {
   auto opened = Journal::open(disk, {.directory = options_.directory,
                                      .id = options_.journal_id,
                                      .segment_bytes = options_.segment_bytes,
@@ -110,7 +110,7 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
                                                     "owner", "founders", "choices"},
                                      .on_progress = [this] { inbox_.request_turn(); },
                                      .on_rest = [this] { on_progress(); },
-                                     .fatal = std::bind_front(&Driver::fail, this)});
+                                     .fatal = std::bind_front(&TurnRunner::fail, this)});
   if (!opened) {
     const Result<> locks = ensure_locks_work(options_.directory + "/lock");
     return locks ? opened.error() : locks.error();
@@ -129,7 +129,7 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
   return {};
 }
 
-HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
+MainLoop::Options ReplicaHost::TurnRunner::core_options(Disk& disk) {
   std::function<bool(const JournalGrowth&)> is_due;
   if (!options_.snapshot_rule) {
     is_due = [this](const JournalGrowth& growth) {
@@ -138,8 +138,8 @@ HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
   }
   const auto* const capped = dynamic_cast<const storage::CappedDisk*>(&disk);
   return {.self = options_.self,
-          .request_timeout = options_.patience,
-          .drain_timeout = options_.drain_patience,
+          .request_timeout = options_.request_timeout,
+          .drain_timeout = options_.drain_timeout,
           .outage_ask_again = options_.outage_ask_again,
           .snapshots = {.is_due = is_due,
                         .retry = options_.snapshot_retry,
@@ -155,37 +155,38 @@ HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
           .outage_known_after = options_.outage_known_after};
 }
 
-Result<> ReplicaHost::Driver::recover(Disk& disk) {
+Result<> ReplicaHost::TurnRunner::recover(Disk& disk) {
   if (auto opened = open_directory(disk); !opened) {
     return opened;
   }
-  HostDriver& driver = *this;
-  core_ = std::make_unique<HostCore>(*replica_, *journal_, *snapshot_writer_, driver,
+  LoopEnvironment& driver = *this;
+  core_ = std::make_unique<MainLoop>(*replica_, *journal_, *snapshot_writer_, driver,
                                      core_options(disk));
   const auto recovery = core_->recover();
   if (!recovery) {
     return recovery.error();
   }
-  note(Level::info, wire::LogFields{}
-                        .add("event", "recovered")
-                        .add("snapshot_record", recovery->snapshot_record)
-                        .add("records", recovery->records)
-                        .text());
+  log_event(Level::info, wire::LogFields{}
+                             .add("event", "recovered")
+                             .add("snapshot_record", recovery->snapshot_record)
+                             .add("records", recovery->records)
+                             .text());
   if (options_.sync == Journal::Sync::never) {
-    note(Level::warn,
-         wire::LogFields{}
-             .add("event", "no_sync")
-             .add("why",
-                  "with `--sync never`, acknowledged writes can be lost if the machine crashes")
-             .text());
+    log_event(
+        Level::warn,
+        wire::LogFields{}
+            .add("event", "no_sync")
+            .add("why",
+                 "with `--sync never`, acknowledged writes can be lost if the machine crashes")
+            .text());
   }
   return {};
 }
 
-void ReplicaHost::Driver::start() {
+void ReplicaHost::TurnRunner::start() {
   threaded_ = dynamic_cast<Threaded*>(replica_.get());
   if (threaded_ != nullptr) {
-    threaded_->tell_news([this] { on_progress(); });
+    threaded_->set_on_news([this] { on_progress(); });
   }
   // Message numbers begin at the wall clock's time in microseconds. So a restarted replica repeats
   // no number, unless it had sent more than one message a microsecond.
@@ -207,18 +208,18 @@ void ReplicaHost::Driver::start() {
   }
 }
 
-ReplicaHost::Driver::~Driver() {
+ReplicaHost::TurnRunner::~TurnRunner() {
   check(!is_in_callback());  // a callback must not destroy its host
   stop();
 }
 
-void ReplicaHost::Driver::operator delete(Driver* driver, std::destroying_delete_t) {
+void ReplicaHost::TurnRunner::operator delete(TurnRunner* driver, std::destroying_delete_t) {
   if (driver->home_.is_this()) {
     ::delete driver;
   }
 }
 
-void ReplicaHost::Driver::stop() {
+void ReplicaHost::TurnRunner::stop() {
   if (!home_.is_this()) {
     return;
   }
@@ -248,7 +249,7 @@ void ReplicaHost::Driver::stop() {
 
 // --- refusals, and requests other than clients' commands -----------------------------------------
 
-void ReplicaHost::Driver::add(const RoleControl::Request& request) {
+void ReplicaHost::TurnRunner::add(const RoleControl::Request& request) {
   if (refuse_if_forked(request.done)) {
     return;
   }
@@ -260,13 +261,13 @@ void ReplicaHost::Driver::add(const RoleControl::Request& request) {
 
 /// Answers a request at once, inside the caller's own call. So the caller gets any exception that
 /// `done` throws.
-void ReplicaHost::Driver::refuse(const Done& done, const Reply& reply) {
+void ReplicaHost::TurnRunner::refuse(const Done& done, const Reply& reply) {
   if (done) {
     done(reply);
   }
 }
 
-bool ReplicaHost::Driver::refuse_if_forked(const Done& done) const {
+bool ReplicaHost::TurnRunner::refuse_if_forked(const Done& done) const {
   if (home_.is_this()) [[likely]] {
     return false;
   }
@@ -276,7 +277,7 @@ bool ReplicaHost::Driver::refuse_if_forked(const Done& done) const {
   return true;
 }
 
-void ReplicaHost::Driver::probe(Done done) {
+void ReplicaHost::TurnRunner::probe(Done done) {
   ++probes_open_;
   submit({.verb = Verb::get, .key = std::string{health_probe_key}},
          [this, done = std::move(done)](const Reply& reply) {
@@ -287,7 +288,7 @@ void ReplicaHost::Driver::probe(Done done) {
          });
 }
 
-void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) {
+void ReplicaHost::TurnRunner::change_members(const MemberChange& change, Done done) {
   if (refuse_if_forked(done)) {
     return;
   }
@@ -301,12 +302,12 @@ void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) 
   add(std::move(request), ReplicaInbox::Wake::now);
 }
 
-bool ReplicaHost::Driver::healthy() const {
+bool ReplicaHost::TurnRunner::healthy() const {
   return home_.is_this() && published_.serving && !inbox_.stopping() &&
          Journal::has_space(journal_->space());
 }
 
-ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
+ReplicaHost::DiskState ReplicaHost::TurnRunner::disk_state() const {
   const std::uint64_t appended = journal_->next_record();
   const std::uint64_t durable = journal_->durable_records();
   const bool awaits_snapshot = journal_->space() == Journal::Space::wait && journal_->lacks_space();

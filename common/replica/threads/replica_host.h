@@ -1,17 +1,17 @@
 // Runs a Replica on real threads, disks and sockets. The front door (the code behind the client
 // ports) submits clients' commands to it, through the interface Service.
 //
-// The host drives a HostCore, which works in turns: iterations of its main loop. One thread at a
+// The host drives a MainLoop, which works in turns: iterations of its main loop. One thread at a
 // time runs a turn. A thread that brings requests, peers' messages or a finished sync runs the turn
 // itself, unless another thread is already working. The host's own thread runs the turns that
 // timers cause, and those that may take long.
 //
 // The host refuses a command at once if it can't accept it, and gives the reason. It answers every
-// accepted command within the request timeout, Options::patience. Under overload, a write can first
-// wait that long in the queue, and then gets a new timeout in the protocol. A command that times
-// out gets `unknown` if the Replica has received it, and `unavailable` otherwise. During an Outage,
-// requests fail at once; a write gets `unknown` if the Replica ever received it.
-// common/replica/loop/host_core.h describes what happens when the disk is full.
+// accepted command within the request timeout, Options::request_timeout. Under overload, a write
+// can first wait that long in the queue, and then gets a new timeout in the protocol. A command
+// that times out gets `unknown` if the Replica has received it, and `unavailable` otherwise. During
+// an Outage, requests fail at once; a write gets `unknown` if the Replica ever received it.
+// common/replica/loop/main_loop.h describes what happens when the disk is full.
 #pragma once
 
 #include <functional>
@@ -30,7 +30,7 @@
 #include "common/os/disk/sync_times.h"
 #include "common/os/flags.h"
 #include "common/os/log.h"
-#include "common/replica/loop/host_driver.h"
+#include "common/replica/loop/loop_environment.h"
 #include "common/replica/loop/snapshot_rule.h"
 #include "common/replica/members/members.h"
 #include "common/replica/threads/journal.h"
@@ -71,9 +71,9 @@ class ReplicaHost : public Service {
     Journal::Sync sync = Journal::Sync::always;
     /// The journal's files grow to this length.
     std::uint64_t segment_bytes = storage::SegmentSizes::bytes_max_default;
-    Duration patience = std::chrono::seconds{5};        // a request's timeout, from submit() on
-    Duration drain_patience = std::chrono::seconds{5};  // the timeout of stop()
-    std::size_t requests_max = 64 * 1024;               // the most accepted but unanswered requests
+    Duration request_timeout = std::chrono::seconds{5};  // a request's timeout, from submit() on
+    Duration drain_timeout = std::chrono::seconds{5};    // the timeout of stop()
+    std::size_t requests_max = 64 * 1024;  // the most accepted but unanswered requests
     /// The most bytes of requests that may wait for the Replica.
     std::size_t request_bytes_max = 128 * 1024 * 1024;
     /// The bytes of peers' messages that may wait for the Replica. The host drops the excess.
@@ -108,7 +108,7 @@ class ReplicaHost : public Service {
     Duration outage_ask_again = std::chrono::milliseconds{50};
     /// Returns the stamp (the cluster's time and memory limit) that the host adds to commands. The
     /// host calls this in each turn, before it delivers the commands. If the function is empty,
-    /// commands get this machine's time and no memory limit. See HostDriver::stamp().
+    /// commands get this machine's time and no memory limit. See LoopEnvironment::stamp().
     std::function<Stamp(FeatureLevel, std::optional<std::uint64_t> store_ms)> stamp{};
     /// The host calls this at the start, and during a turn in which the members have changed.
     std::function<void(const MemberList&)> on_members{};
@@ -182,7 +182,7 @@ class ReplicaHost : public Service {
   virtual std::vector<RoleState> roles() const = 0;
 
   /// Stops accepting requests, answers the accepted ones, and waits until all records are durable.
-  /// After Options::drain_patience, the remaining requests time out. When a callback calls stop(),
+  /// After Options::drain_timeout, the remaining requests time out. When a callback calls stop(),
   /// the call does not wait.
   virtual void stop() = 0;
 
@@ -203,7 +203,7 @@ class ReplicaHost : public Service {
   virtual double gauge(std::size_t number) const = 0;
 
  private:
-  class Driver;
+  class TurnRunner;
   ReplicaHost() = default;
 };
 

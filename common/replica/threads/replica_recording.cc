@@ -25,11 +25,11 @@ enum class CallKind : std::uint8_t {
   recover_role,
   start_role,
   change_members,
-  see_room,
-  see_verdict,
+  set_has_space,
+  on_verdict,
 };
 constexpr CallKind last_of(CallKind) {
-  return CallKind::see_verdict;
+  return CallKind::on_verdict;
 }
 
 constexpr std::string_view name_of(CallKind kind) {
@@ -123,8 +123,8 @@ std::uint64_t perform(const RecordedCall& call, Replica& replica, Effects& out) 
     case CallKind::tick:
       replica.tick(call.now, out);
       break;
-    case CallKind::see_room:
-      replica.see_room(call.number != 0);
+    case CallKind::set_has_space:
+      replica.set_has_space(call.number != 0);
       return 0;
     case CallKind::begin_snapshot:
       return replica.begin_snapshot() ? 1 : 0;
@@ -142,9 +142,9 @@ std::uint64_t perform(const RecordedCall& call, Replica& replica, Effects& out) 
     case CallKind::start_role:
       roles->start_role(call.role, call.now, out);
       break;
-    case CallKind::see_verdict:
-      dynamic_cast<Audited&>(replica).see_verdict(call.now, static_cast<DataVerdict>(call.number),
-                                                  out);
+    case CallKind::on_verdict:
+      dynamic_cast<Audited&>(replica).on_verdict(call.now, static_cast<DataVerdict>(call.number),
+                                                 out);
       break;
     case CallKind::change_members: {
       auto* const members = dynamic_cast<Members*>(&replica);
@@ -219,9 +219,9 @@ RecordingReplica::RecordingReplica(std::unique_ptr<Replica> inner, RecordingSink
   check(inner_ != nullptr);
 }
 
-void RecordingReplica::restore(ByteView snapshot_piece) {
-  recorded({.kind = CallKind::restore, .bytes = Bytes{snapshot_piece}}, sink_,
-           [&] { inner_->restore(snapshot_piece); });
+void RecordingReplica::restore(ByteView snapshot_chunk) {
+  recorded({.kind = CallKind::restore, .bytes = Bytes{snapshot_chunk}}, sink_,
+           [&] { inner_->restore(snapshot_chunk); });
 }
 
 void RecordingReplica::recover(ByteView record) {
@@ -247,9 +247,9 @@ void RecordingReplica::tick(Instant now, Effects& out) {
   recorded({.kind = CallKind::tick, .now = now}, sink_, out, [&] { inner_->tick(now, out); });
 }
 
-void RecordingReplica::see_room(bool has_room) {
-  recorded({.kind = CallKind::see_room, .number = has_room ? 1U : 0U}, sink_,
-           [&] { inner_->see_room(has_room); });
+void RecordingReplica::set_has_space(bool has_disk_space) {
+  recorded({.kind = CallKind::set_has_space, .number = has_disk_space ? 1U : 0U}, sink_,
+           [&] { inner_->set_has_space(has_disk_space); });
 }
 
 std::vector<DataDigest> RecordingReplica::digests() const {
@@ -260,11 +260,11 @@ Suspicion RecordingReplica::suspicion() const {
   return audited_ != nullptr ? audited_->suspicion() : Suspicion{};
 }
 
-void RecordingReplica::see_verdict(Instant now, DataVerdict verdict, Effects& out) {
+void RecordingReplica::on_verdict(Instant now, DataVerdict verdict, Effects& out) {
   if (audited_ != nullptr) {
     const auto number = static_cast<std::uint64_t>(verdict);
-    recorded({.kind = CallKind::see_verdict, .now = now, .number = number}, sink_, out,
-             [&] { audited_->see_verdict(now, verdict, out); });
+    recorded({.kind = CallKind::on_verdict, .now = now, .number = number}, sink_, out,
+             [&] { audited_->on_verdict(now, verdict, out); });
   }
 }
 
@@ -277,9 +277,9 @@ bool RecordingReplica::begin_snapshot() {
 
 Bytes RecordingReplica::next_snapshot_piece() {
   write_entry(RecordedCall{.kind = CallKind::next_snapshot_piece}, sink_);
-  Bytes piece = inner_->next_snapshot_piece();
-  write_outcome(wire::checksum(piece), sink_);
-  return piece;
+  Bytes chunk = inner_->next_snapshot_piece();
+  write_outcome(wire::checksum(chunk), sink_);
+  return chunk;
 }
 
 bool RecordingReplica::plays(std::string_view role) const {
@@ -295,10 +295,10 @@ void RecordingReplica::kill_role(std::string_view role) {
            [&] { roles_->kill_role(role); });
 }
 
-void RecordingReplica::restore_role(std::string_view role, ByteView snapshot_piece) {
+void RecordingReplica::restore_role(std::string_view role, ByteView snapshot_chunk) {
   recorded(
-      {.kind = CallKind::restore_role, .bytes = Bytes{snapshot_piece}, .role = std::string{role}},
-      sink_, [&] { roles_->restore_role(role, snapshot_piece); });
+      {.kind = CallKind::restore_role, .bytes = Bytes{snapshot_chunk}, .role = std::string{role}},
+      sink_, [&] { roles_->restore_role(role, snapshot_chunk); });
 }
 
 void RecordingReplica::recover_role(std::string_view role, ByteView record) {

@@ -36,7 +36,7 @@ struct RecordingHead {
   NodeId self;
   std::vector<NodeId> nodes;
   std::uint64_t seed = 0;
-  std::uint32_t note_level = 0;  // a value of kv::Level
+  std::uint32_t log_level = 0;  // a value of kv::Level
   std::string address;
   FeatureLevel feature_level_max = newest_feature_level;
 
@@ -48,7 +48,7 @@ struct RecordingHead {
     visit("self", self.self);
     visit("nodes", self.nodes);
     visit("seed", self.seed);
-    visit("note_level", self.note_level);
+    visit("note_level", self.log_level);
     visit("address", self.address);
     visit("feature_level_max", self.feature_level_max);
   }
@@ -56,7 +56,7 @@ struct RecordingHead {
 
 /// A callback that stores a recording. It receives all the recording's bytes in order, a chunk at a
 /// time.
-using RecordingSink = std::function<void(ByteView piece)>;
+using RecordingSink = std::function<void(ByteView chunk)>;
 
 void write_head(const RecordingHead& head, const RecordingSink& sink);
 
@@ -68,13 +68,13 @@ class RecordingReplica final : public Replica, public Roles, public Members, pub
 
   const Replica& inner() const { return *inner_; }
 
-  void restore(ByteView snapshot_piece) override;
+  void restore(ByteView snapshot_chunk) override;
   void recover(ByteView record) override;
   void start(Instant now, Effects& out) override;
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override;
   void request(Instant now, RequestId id, const Command& command, Effects& out) override;
   void tick(Instant now, Effects& out) override;
-  void see_room(bool has_room) override;
+  void set_has_space(bool has_disk_space) override;
   Instant wake_at() const override { return inner_->wake_at(); }
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
@@ -93,7 +93,7 @@ class RecordingReplica final : public Replica, public Roles, public Members, pub
   bool plays(std::string_view role) const override;
   bool has_role(std::string_view role) const override;
   void kill_role(std::string_view role) override;
-  void restore_role(std::string_view role, ByteView snapshot_piece) override;
+  void restore_role(std::string_view role, ByteView snapshot_chunk) override;
   void recover_role(std::string_view role, ByteView record) override;
   void start_role(std::string_view role, Instant now, Effects& out) override;
 
@@ -107,7 +107,7 @@ class RecordingReplica final : public Replica, public Roles, public Members, pub
   std::vector<DataDigest> digests() const override;
   Suspicion suspicion() const override;
   bool has_halted() const override { return audited_ != nullptr && audited_->has_halted(); }
-  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  void on_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
  private:
   std::unique_ptr<Replica> inner_;

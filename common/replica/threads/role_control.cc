@@ -55,7 +55,7 @@ Result<> RoleControl::plan_failures(const Replica& replica) {
   return {};
 }
 
-void RoleControl::inject_failures(HostCore& core) {
+void RoleControl::inject_failures(MainLoop& core) {
   if (single_failure_end_ && single_failure_end_->at <= run_now()) {
     apply_failure(core, *single_failure_end_);
     single_failure_end_.reset();
@@ -75,7 +75,7 @@ Instant RoleControl::failures_due() const {
                   single_failure_end_ ? single_failure_end_->at : never);
 }
 
-void RoleControl::apply_failure(HostCore& core, const RoleFailures::Event& event) {
+void RoleControl::apply_failure(MainLoop& core, const RoleFailures::Event& event) {
   const bool all = event.role == RoleFailures::all_roles;
   for (const std::string& role : all ? options_.roles : std::vector{event.role}) {
     count_failure(role, event.dies);
@@ -116,7 +116,7 @@ std::vector<RoleControl::Request> RoleControl::take_requests() {
   return std::exchange(requests_, {});
 }
 
-void RoleControl::serve_requests(HostCore& core, const Answer& answer) {
+void RoleControl::serve_requests(MainLoop& core, const Answer& answer) {
   for (const Request& request : take_requests()) {
     if (inbox_.stopping()) {
       answer(request.done, {.status = Status::unavailable, .why = why_role_request_is_refused});
@@ -128,7 +128,7 @@ void RoleControl::serve_requests(HostCore& core, const Answer& answer) {
   }
 }
 
-Result<> RoleControl::serve(HostCore& core, const Request& request) {
+Result<> RoleControl::serve(MainLoop& core, const Request& request) {
   const Roles* const own = core.roles();
   const auto exists = [own](const std::string& role) { return own->has_role(role); };
   if (own == nullptr || options_.roles.empty() || !std::ranges::all_of(options_.roles, exists)) {
@@ -147,7 +147,7 @@ Result<> RoleControl::serve(HostCore& core, const Request& request) {
   if (!marked) {
     return marked.error();
   }
-  // HostCore counts how often each role was killed. So when a random failure from --fail ends, a
+  // MainLoop counts how often each role was killed. So when a random failure from --fail ends, a
   // role that the operator has killed too stays down.
   for (const std::string& role : *marked) {
     if (request.kills) {
@@ -159,7 +159,7 @@ Result<> RoleControl::serve(HostCore& core, const Request& request) {
   return {};
 }
 
-Result<> RoleControl::begin_single_failure(HostCore& core, const std::string& role, Duration down) {
+Result<> RoleControl::begin_single_failure(MainLoop& core, const std::string& role, Duration down) {
   if (single_failure_end_) {
     return Error{"the previous role failure is not over: wait until that role has restarted"};
   }

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/core/mutex.h"
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/replica/threads/replica_host.h"
 #include "common/replica/threads/replica_host_inbox.h"
 #include "common/replica/threads/role_failures.h"
@@ -17,7 +17,7 @@
 namespace kv::host {
 
 /// Any thread may call add(), has_requests() and states(). Only the host's own thread may call the
-/// functions that take a HostCore, because any other thread may belong to the very role that must
+/// functions that take a MainLoop, because any other thread may belong to the very role that must
 /// stop.
 class RoleControl {
  public:
@@ -35,7 +35,7 @@ class RoleControl {
   /// Makes the random schedule of crashes for Options::failures. Fails if those options name a role
   /// that `replica` lacks.
   Result<> plan_failures(const Replica& replica);
-  void inject_failures(HostCore& core);
+  void inject_failures(MainLoop& core);
   /// Returns the time at which inject_failures() must next be called. Only the thread that
   /// currently runs the host's loop may call this.
   Instant failures_due() const;
@@ -44,18 +44,18 @@ class RoleControl {
   /// gets an answer.
   Result<> add(const Request& request);
   bool has_requests() const { return has_requests_; }
-  void serve_requests(HostCore& core, const Answer& answer);
+  void serve_requests(MainLoop& core, const Answer& answer);
 
   std::vector<ReplicaHost::RoleState> states() const;
 
  private:
   static constexpr std::size_t requests_max = 64;
 
-  void apply_failure(HostCore& core, const RoleFailures::Event& event);
+  void apply_failure(MainLoop& core, const RoleFailures::Event& event);
   void count_failure(const std::string& role, bool begins);
   std::vector<Request> take_requests();
-  Result<> serve(HostCore& core, const Request& request);
-  Result<> begin_single_failure(HostCore& core, const std::string& role, Duration down);
+  Result<> serve(MainLoop& core, const Request& request);
+  Result<> begin_single_failure(MainLoop& core, const std::string& role, Duration down);
   Result<std::vector<std::string>> mark_roles(const Request& request);
 
   const ReplicaHost::Options& options_;

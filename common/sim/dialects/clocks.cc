@@ -7,7 +7,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr Duration utc_least = std::chrono::hours{24 * 365 * 50};
+constexpr Duration utc_min = std::chrono::hours{24 * 365 * 50};
 constexpr Duration wrong_max = std::chrono::hours{48};
 constexpr Duration report_every = milliseconds{50};
 constexpr Duration lag_max = milliseconds{100};
@@ -18,7 +18,7 @@ Clocks::Clocks(sim::World& world, std::uint32_t nodes, Instant faults_end)
     : world_(world),
       random_(world.random_for("clocks", 0)),
       utc_at_start_(std::max<Duration>(
-          utc_least, milliseconds{world.stamp({}, first_feature_level, {}).now_ms})),
+          utc_min, milliseconds{world.stamp({}, first_feature_level, {}).now_ms})),
       wrong_clocks_((nodes - 1) / 2) {
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     add({node});

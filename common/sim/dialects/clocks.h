@@ -27,7 +27,7 @@ class Clocks {
   /// The clocks may be ahead at some time before `faults_end`.
   Clocks(sim::World& world, std::uint32_t nodes, Instant faults_end);
 
-  /// See HostDriver::stamp(). Sometimes it has no time, as if too few nodes had reported.
+  /// See LoopEnvironment::stamp(). Sometimes it has no time, as if too few nodes had reported.
   Stamp stamp(NodeId node, FeatureLevel level, std::optional<std::uint64_t> store_ms);
   /// A process of the node has started or ended.
   void set_running(NodeId node, bool runs);

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/store/changes/change_feed.h"
 #include "common/store/views/store_view.h"
 #include "common/wire/text/resp_reader.h"
@@ -65,7 +65,7 @@ class Doors::Door final : public Service {
   }
   bool gives_views() const override { return true; }
   FeatureLevel store_level() const override {
-    const host::HostCore* const host = home_.process_of(node_).host;
+    const host::MainLoop* const host = home_.process_of(node_).host;
     return host != nullptr ? host->feature_level() : first_feature_level;
   }
   bool healthy() const override { return true; }
@@ -121,8 +121,8 @@ class Doors::Connection final : private commands::Owner {
       });
     };
   }
-  bool may_go_on() override { return true; }
-  bool has_room() override { return true; }
+  bool may_continue() override { return true; }
+  bool has_output_space() override { return true; }
   void malformed(std::size_t) override { check(false); }
   std::function<void()> waker() override {
     return [this] { home_.after({}, [this] { feed({}); }); };
@@ -153,7 +153,7 @@ Doors::Doors(sim::World& world, std::uint32_t nodes, Instant faults_end)
     doors_.back()->restart();
   }
   world.stamp = std::bind_front(&Clocks::stamp, &clocks_);
-  world.see_host = [this](NodeId node, const host::HostCore* host) {
+  world.on_host = [this](NodeId node, const host::MainLoop* host) {
     processes_[node] = {host, processes_[node].number + 1};
     clocks_.set_running(node, host != nullptr);
   };

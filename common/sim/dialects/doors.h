@@ -61,7 +61,7 @@ class Doors {
   /// connection of the line protocol.
   void submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits = 0);
   struct Process {
-    const host::HostCore* host = nullptr;  // null while the node is down
+    const host::MainLoop* host = nullptr;  // null while the node is down
     std::uint64_t number = 0;              // changes whenever a process of the node starts or ends
   };
   const Process& process_of(NodeId node) { return processes_[node]; }

@@ -4,7 +4,7 @@
 #include <deque>
 
 #include "common/dialects/line/line_conversation.h"
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 
 namespace kv::commands_sim {
 namespace {
@@ -42,7 +42,7 @@ class LinePipelines::Client final : public sockets::LineOwner {
   }
 
   // The conversation calls the next three functions.
-  bool may_go_on() override { return true; }
+  bool may_continue() override { return true; }
   void malformed(std::size_t /*bytes*/) override { check(false); }
   void submit(std::uint64_t number, Command& command) override {
     const auto on_reply = [this, number](const Reply& reply) {
@@ -80,7 +80,7 @@ class LinePipelines::Client final : public sockets::LineOwner {
 
   void feed(ByteView bytes) {
     if (is_connected()) {
-      conversation_.queue().see_order(process_.host->order());
+      conversation_.queue().set_order(process_.host->order());
       conversation_.feed(bytes, {}, scratch_, output_, *this);
       conversation_.queue().resubmit_deferred(
           value_bytes_max,

@@ -96,12 +96,12 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
   stamp.now_ms -= 3 * step_ms;
   stamp.feature_level = random_.chance(0.3) ? first_feature_level : newest_feature_level;
   Store lost;
-  lost.see_revision(stamp.feature_level == first_feature_level ? counted_in_the_past : 0);
+  lost.raise_revision_to(stamp.feature_level == first_feature_level ? counted_in_the_past : 0);
   write_past(lost, stamp);
 
   stamp.now_ms += step_ms;
   lost.begin_snapshot();
-  for (Bytes chunk; lost.next_snapshot_piece(chunk, snapshot_piece_bytes_max);) {
+  for (Bytes chunk; lost.next_snapshot_piece(chunk, snapshot_chunk_bytes_max);) {
     backup_chunks_.push_back(chunk);
   }
   backup_ = {
@@ -109,14 +109,14 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
       .feature_level = stamp.feature_level,
       .revision = restored_revision({.time_ms = stamp.now_ms, .revision = lost.revision()}, 0),
       .entries = lost.entries(),
-      .read_backup = [this](const OnPiece& on_piece) {
-        std::ranges::for_each(backup_chunks_, on_piece);
+      .read_backup = [this](const OnChunk& on_chunk) {
+        std::ranges::for_each(backup_chunks_, on_chunk);
       }};
   write_past(lost, stamp);
 
   stamp.now_ms += step_ms;
   Store restored;
-  backup_.write_store([&restored](ByteView chunk) { check(restored.restore_piece(chunk)); });
+  backup_.write_store([&restored](ByteView chunk) { check(restored.restore_chunk(chunk)); });
   write_past(restored, stamp);
   is_restored_ = random_.chance(0.4);
 }

@@ -82,8 +82,8 @@ class Subscribers::Socket final : private commands::Owner {
       });
     };
   }
-  bool may_go_on() override { return true; }
-  bool has_room() override { return stalls_ == 0; }
+  bool may_continue() override { return true; }
+  bool has_output_space() override { return stalls_ == 0; }
   void malformed(std::size_t) override { check(false); }
   std::function<void()> waker() override {
     return [this] { doors_.after({}, [this] { feed({}); }); };
@@ -112,7 +112,7 @@ Subscribers::Subscribers(sim::World& world, Doors& doors, const sim::Scenario& s
       step_(duration / subscriber_steps),
       until_(world.now() + duration),
       running_(scenario.nodes) {
-  world.see_process = [this](NodeId node, std::shared_ptr<SubscriberCounts> counts) {
+  world.on_process = [this](NodeId node, std::shared_ptr<SubscriberCounts> counts) {
     handle_process(node, std::move(counts));
   };
   world.publish = [this, pass_on = world.publish](NodeId node, bool is_first,

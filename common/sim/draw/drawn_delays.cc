@@ -46,7 +46,7 @@ class DelayDraws {
     load.keys = static_cast<std::uint32_t>(random_.between(1, 8));
     load.operations = 1000 * clients;
     load.think = {milliseconds{10}, milliseconds{50}};
-    load.timeout = load.patience = scenario_.host.timeout + seconds{1};
+    load.timeout = load.operation_timeout = scenario_.host.timeout + seconds{1};
     load.after = 10;
   }
   std::string any_node() { return std::to_string(random_.between(1, scenario_.nodes)); }

@@ -34,7 +34,7 @@ class AilmentDraws {
     scenario_.disk.first_segment_bytes = 0;
     Load& load = scenario_.load;
     load.think = {milliseconds{10}, milliseconds{200}};
-    load.timeout = load.patience = scenario_.host.timeout + seconds{1};
+    load.timeout = load.operation_timeout = scenario_.host.timeout + seconds{1};
     load.after = 5;
   }
 
@@ -79,7 +79,7 @@ class AilmentDraws {
         .sync = {random_.between(Duration{900}, Duration{1000}), milliseconds{1}},
         .segment_bytes = storage::SegmentSizes::bytes_max_default,
         .first_segment_bytes = storage::SegmentSizes::first_bytes_default,
-        .snapshot_least = static_cast<std::uint32_t>(host::SnapshotRule{}.journal_bytes_least)};
+        .snapshot_min = static_cast<std::uint32_t>(host::SnapshotRule{}.journal_bytes_min)};
     // A fixed delay keeps the messages in order, as over TCP. Reordered messages would be sent
     // again, which would limit the capacity.
     const Duration delay = random_.between(Duration{50}, Duration{1000});

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/replica/members/descent.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -30,7 +30,7 @@ std::string address_of_machine(const std::string& name, std::size_t number) {
 
 /// Whether `list` shows that the process with this handshake is not a member: the process belongs
 /// to another cluster, or has been replaced.
-bool excludes(const DisksOfCluster& list, const Introduction& its) {
+bool excludes(const DisksOfCluster& list, const Handshake& its) {
   const bool is_listed =
       std::ranges::find(list.members, its.disk, &DiskOfMember::disk) != list.members.end();
   return list.cluster != 0 && !is_listed &&
@@ -40,7 +40,7 @@ bool excludes(const DisksOfCluster& list, const Introduction& its) {
 /// Whether the process with this table may send or receive the message. A joining node exchanges
 /// only handshakes until a cluster invites it.
 bool passes(const PeerTable& table, ByteView message) {
-  return !table.awaits_invitation() || message.starts_with(wire::introduction_tag);
+  return !table.awaits_invitation() || message.starts_with(wire::handshake_tag);
 }
 
 }  // namespace
@@ -73,7 +73,7 @@ void Connections::write_flags(NodeId node, const std::vector<NodeId>& peers) {
 
 void Connections::replace_machine(NodeId node) {
   Machine& machine = machines_.at(node.value - 1);
-  if (machine.members.introduction.list.cluster != 0 && random_.chance(old_machine_boots_chance)) {
+  if (machine.members.handshake.list.cluster != 0 && random_.chance(old_machine_boots_chance)) {
     strangers_.push_back(machine);
   }
   unused_.push_back(machine.address);
@@ -101,8 +101,8 @@ std::string Connections::wrong_address_of(NodeId node) {
 Connections::Machine Connections::draw_second_cluster() {
   const NodeId self{static_cast<std::uint32_t>(random_.between(1, machines_.size()))};
   Machine stranger{.node = self, .address = address_of_machine("other", self.value)};
-  Introduction& own = stranger.members.introduction;
-  own.standing = DiskStanding::member;
+  Handshake& own = stranger.members.handshake;
+  own.state = DiskMemberState::member;
   own.list = {.cluster = second_cluster_id, .version = random_.next() >> random_.below(64) | 1};
   for (const Machine& machine : machines_) {
     own.list.members.push_back({.node = machine.node, .disk = random_.next() | 1});
@@ -120,17 +120,17 @@ Connections::Machine Connections::draw_second_cluster() {
 void Connections::boot_strangers() {
   std::erase_if(strangers_, [this](const Machine& stranger) {
     const auto is_without_it = [&stranger](const Machine& machine) {
-      return excludes(machine.members.introduction.list, stranger.members.introduction);
+      return excludes(machine.members.handshake.list, stranger.members.handshake);
     };
     if (!std::ranges::any_of(machines_, is_without_it) || !random_.chance(stranger_boots_chance)) {
       return false;
     }
-    world_.note({0}, Level::warn,
-                wire::LogFields{}
-                    .add("event", "stranger")
-                    .add("on", stranger.node.value)
-                    .add("at", stranger.address)
-                    .text());
+    world_.log_event({0}, Level::warn,
+                     wire::LogFields{}
+                         .add("event", "stranger")
+                         .add("on", stranger.node.value)
+                         .add("at", stranger.address)
+                         .text());
     Process& process = boot(stranger, true);
     process.table.meet(stranger.members);
     return true;
@@ -147,7 +147,7 @@ Connections::Process& Connections::boot(const Machine& machine, bool is_stranger
   check(is_new);
   entry->second.table.know(machine.flags);
   if (!machine.descent.restored_from.empty()) {
-    entry->second.table.see_restored();
+    entry->second.table.set_restored();
   }
   return entry->second;
 }
@@ -282,12 +282,12 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
   if (connected) {
     link.last_failure.clear();
     if (!caller.is_stranger) {
-      world_.note(caller.node, Level::debug,
-                  wire::LogFields{}
-                      .add("event", "peer_connected")
-                      .add("peer", node.value)
-                      .add("at", link.address())
-                      .text());
+      world_.log_event(caller.node, Level::debug,
+                       wire::LogFields{}
+                           .add("event", "peer_connected")
+                           .add("peer", node.value)
+                           .add("at", link.address())
+                           .text());
     }
     // The caller may be adding this node to the cluster. The poll tells the node so, and the node
     // must know that before the caller's first message arrives.
@@ -310,16 +310,16 @@ Result<> Connections::shake_hands(Process& caller, Process& callee, Dial& link) 
   }
   const Connection connection = ++last_connection_;
   const PeerTable::Verdict hello = say_hello(caller, callee, connection);
-  if (hello.introduces) {
-    introduce(callee, caller);
+  if (hello.delivers_handshake) {
+    send_handshake(callee, caller);
   }
   if (!hello.refusal) {
     callee.callers[connection] = caller.address;
   }
   const PeerTable::Verdict welcome =
       caller.table.on_welcome(callee.node, callee.address, callee.table.own());
-  if (welcome.introduces) {
-    introduce(caller, callee);
+  if (welcome.delivers_handshake) {
+    send_handshake(caller, callee);
   }
   link.connection = connection;
   const auto refusal = hello.refusal ? hello.refusal : welcome.refusal;
@@ -355,19 +355,19 @@ void Connections::drop_link(Process& caller, NodeId node, Dial& link, const std:
   link.connection = 0;
   link.due = world_.now() + random_.between(Duration{}, redial_max);
   if (!caller.is_stranger && std::exchange(link.last_failure, why) != why) {
-    world_.note(caller.node, Level::debug,
-                wire::LogFields{}
-                    .add("event", "peer_unreachable")
-                    .add("peer", node.value)
-                    .add("at", link.address())
-                    .add("why", why)
-                    .text());
+    world_.log_event(caller.node, Level::debug,
+                     wire::LogFields{}
+                         .add("event", "peer_unreachable")
+                         .add("peer", node.value)
+                         .add("at", link.address())
+                         .add("why", why)
+                         .text());
   }
 }
 
-void Connections::introduce(const Process& to, const Process& from) {
+void Connections::send_handshake(const Process& to, const Process& from) {
   if (!to.is_stranger && from.table.own().disk != 0) {
-    callbacks_.introduce(to.node, from.node, from.table.own());
+    callbacks_.send_handshake(to.node, from.node, from.table.own());
   }
 }
 
@@ -402,13 +402,13 @@ void Connections::check_polled(const Process& caller, const Process& callee,
   if (callee.is_stranger || !admits(callee.node, caller.node, connection, {})) {
     return;
   }
-  const Introduction& its = caller.table.own();
+  const Handshake& its = caller.table.own();
   const std::string what =
       "node " + std::to_string(callee.node.value) + " accepts messages from " + caller.address;
   if (its.list.cluster == second_cluster_id) {
     world_.fail("a_replica_hears_only_its_own_cluster",
                 what + ", which belongs to another cluster");
-  } else if (its.standing == DiskStanding::member && !callee.table.uses_link(caller.node) &&
+  } else if (its.state == DiskMemberState::member && !callee.table.uses_link(caller.node) &&
              !callee.table.return_path(caller.node)) {
     world_.fail("a_replica_can_answer_whom_it_hears",
                 what + ", but has no connection on which it could answer");

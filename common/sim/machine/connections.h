@@ -31,7 +31,7 @@ class Connections {
   struct Callbacks {
     std::function<bool(NodeId)> is_paused;
     /// Delivers a handshake to the replica of `to`, as a message.
-    std::function<void(NodeId to, NodeId from, const Introduction&)> introduce;
+    std::function<void(NodeId to, NodeId from, const Handshake&)> send_handshake;
   };
 
   /// `world` must outlive this object.
@@ -117,7 +117,7 @@ class Connections {
   Result<> shake_hands(Process& caller, Process& callee, Dial& link);
   void poll(Process& caller, NodeId node, Dial& link);
   void drop_link(Process& caller, NodeId node, Dial& link, const std::string& why);
-  void introduce(const Process& to, const Process& from);
+  void send_handshake(const Process& to, const Process& from);
   PeerTable::Verdict say_hello(const Process& caller, Process& callee, Connection connection);
   void check_polled(const Process& caller, const Process& callee, Connection connection);
 

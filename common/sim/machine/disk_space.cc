@@ -50,20 +50,20 @@ void DiskSpace::lift_hidden_quota() {
   apply_limit();
 }
 
-void DiskSpace::see_request(const Command& command) {
+void DiskSpace::on_request(const Command& command) {
   peaks_.write_bytes = std::max(peaks_.write_bytes, bytes_written_by(command));
   apply_limit();
 }
 
-void DiskSpace::see_replica(const Replica& replica) {
-  if (spec_.snapshot_least > 0) {
+void DiskSpace::on_replica(const Replica& replica) {
+  if (spec_.snapshot_min > 0) {
     const Footprint footprint = replica.footprint().value_or(Footprint{});
     unapplied_bytes_max_ = std::max(unapplied_bytes_max_, footprint.unapplied_bytes);
-    see_state(footprint.state_bytes);
+    set_state_bytes(footprint.state_bytes);
   }
 }
 
-void DiskSpace::see_state(std::uint64_t bytes) {
+void DiskSpace::set_state_bytes(std::uint64_t bytes) {
   peaks_.state_bytes = std::max(peaks_.state_bytes, bytes);
   apply_limit();
 }
@@ -84,7 +84,7 @@ void DiskSpace::return_space(std::uint32_t number) {
   apply_limit();
 }
 
-void DiskSpace::see_journal(std::uint64_t written_bytes, bool awaits_snapshot) {
+void DiskSpace::on_journal(std::uint64_t written_bytes, bool awaits_snapshot) {
   const std::uint64_t more = written_bytes - std::min(written_bytes, journal_bytes_);
   journal_bytes_ = written_bytes;
   awaits_snapshot_ = awaits_snapshot_ || awaits_snapshot;
@@ -92,7 +92,7 @@ void DiskSpace::see_journal(std::uint64_t written_bytes, bool awaits_snapshot) {
   late_bytes_max_ = std::max(late_bytes_max_, late_bytes_);
 }
 
-void DiskSpace::see_snapshot() {
+void DiskSpace::on_snapshot() {
   awaits_snapshot_ = false;
   late_bytes_ = 0;
 }

@@ -31,15 +31,15 @@ class DiskSpace {
   /// Ends a SpaceLimit::hidden_quota. Other limits stay.
   void lift_hidden_quota();
 
-  void see_request(const Command& command);
-  void see_replica(const Replica& replica);
-  void see_state(std::uint64_t bytes);
+  void on_request(const Command& command);
+  void on_replica(const Replica& replica);
+  void set_state_bytes(std::uint64_t bytes);
 
   /// Reports how many bytes the journal has written. `awaits_snapshot` is true if a snapshot is
   /// being written, or is due but can't begin. After one call with true, the node counts as waiting
-  /// for a snapshot until see_snapshot() is called.
-  void see_journal(std::uint64_t written_bytes, bool awaits_snapshot);
-  void see_snapshot();
+  /// for a snapshot until on_snapshot() is called.
+  void on_journal(std::uint64_t written_bytes, bool awaits_snapshot);
+  void on_snapshot();
 
   /// From now on, another program that shares the quota needs all remaining space. So the node's
   /// files must not grow any more.

@@ -60,7 +60,7 @@ Flood::Flood(World& world, const Fault& fault, NodeId first, std::uint32_t nodes
   }
   world_.after(overload_begins_ - begins_, {.kind = EventKind::issue, .target = flood_client});
   world_.after(ends_ - begins_ + answers_within,
-               {.kind = EventKind::patience, .target = flood_client});
+               {.kind = EventKind::timeout_check, .target = flood_client});
 }
 
 void Flood::handle(const Event& event) {
@@ -73,7 +73,7 @@ void Flood::handle(const Event& event) {
   if (is_over_) {
     return;
   }
-  if (event.kind == EventKind::patience) {
+  if (event.kind == EventKind::timeout_check) {
     return fail("every_write_of_a_flood_is_answered",
                 fmt::format("{} writes still have no answer long after the overload has ended",
                             open_.size()));

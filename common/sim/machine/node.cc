@@ -6,7 +6,7 @@
 #include "common/kv/command_group.h"
 #include "common/replica/loop/traffic.h"
 #include "common/replica/members/contradiction.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/sim/machine/connections.h"
 #include "common/wire/frame.h"
 #include "common/wire/link_signal.h"
@@ -110,13 +110,13 @@ void Node::receive(const Envelope& envelope) {
   plan_run();
 }
 
-void Node::hear(NodeId from, const Introduction& introduction) {
-  process_->queue.add({.from = from, .bytes = wire::encode_introduction(introduction)});
+void Node::hear(NodeId from, const Handshake& handshake) {
+  process_->queue.add({.from = from, .bytes = wire::encode_handshake(handshake)});
   plan_run();
 }
 
 void Node::accept(Ask& ask) {
-  space_.see_request(ask.command);
+  space_.on_request(ask.command);
   if (up() && !ask.change) {
     host::Requester requester{.id = ask.id, .done = {}};
     process_->queue.allow_groups(process_->core->takes_groups());
@@ -154,7 +154,7 @@ void Node::take_turn() {
   if (random_.chance(0.5)) {
     process.core->tick_if_due();  // a protocol must be correct whether the tick comes first or not
   }
-  process.queue.release_budget(process.core->turn(process.input, host::HostCore::Pace::any));
+  process.queue.release_budget(process.core->turn(process.input, host::MainLoop::Pace::any));
   finish_event();
 }
 
@@ -225,12 +225,12 @@ void Node::monitor_long_turn() {
 void Node::end_long_turn() {
   Process& process = *process_;
   process.runs_long_turn = true;
-  process.queue.release_budget(process.core->turn(process.input, host::HostCore::Pace::any));
+  process.queue.release_budget(process.core->turn(process.input, host::MainLoop::Pace::any));
   process.long_turn_at.reset();
   process.meter.end();
   if (random_.chance(0.5)) {
     host::TurnInput nothing;
-    process.queue.release_budget(process.core->turn(nothing, host::HostCore::Pace::any));
+    process.queue.release_budget(process.core->turn(nothing, host::MainLoop::Pace::any));
   }
   plan_run();
   continue_held_jobs();
@@ -279,14 +279,14 @@ void Node::schedule(EventKind kind, Duration delay) {
   world_.after(delay, {.boot = boot_, .kind = kind, .target = self_.value});
 }
 
-// --- calls from the HostCore to its driver -------------------------------------------------------
+// --- calls from the MainLoop to its driver -------------------------------------------------------
 
 void Node::send(std::vector<Send>& sends) {
   for (const Send& send : sends) {
     if (send.after_records ? dies_releasing() : process_->struck.has_value()) {
       return;
     }
-    check_standing(send);
+    check_member_state(send);
     if (connections_ == nullptr) {
       world_.send(self_, send, 0, process_->replica.get());
     } else if (const auto connection = connections_->route(self_, send)) {
@@ -339,11 +339,11 @@ bool Node::dies_releasing() {
 /// Checks rule 4 of common/replica/members/disk_identity.h: a node whose disk ID the other nodes
 /// have refused must never start a new cluster on that disk. Only handshakes that were sent after
 /// the journal's sync are checked, because only these show what the disk holds.
-void Node::check_standing(const Send& send) {
-  const auto said = send.after_records ? wire::introduction_in(send.message) : std::nullopt;
-  if (said && said->standing == DiskStanding::waiting) {
+void Node::check_member_state(const Send& send) {
+  const auto said = send.after_records ? wire::handshake_in(send.message) : std::nullopt;
+  if (said && said->state == DiskMemberState::waiting) {
     disk_waited_ = true;
-  } else if (said && said->standing == DiskStanding::founding && disk_waited_) {
+  } else if (said && said->state == DiskMemberState::founding && disk_waited_) {
     world_.fail("a_refused_disk_founds_nothing",
                 "node " + std::to_string(self_.value) +
                     " tries to found a cluster, although its disk was waiting to be added to one; "
@@ -370,9 +370,9 @@ void Node::fail(const std::string& why) {
   }
 }
 
-void Node::note(Level level, std::string_view fields) {
+void Node::log_event(Level level, std::string_view fields) {
   if (!process_->struck) {
-    world_.note(self_, level, fields);
+    world_.log_event(self_, level, fields);
   }
   // A replica logs `why_contradicted` if a peer contradicts the replica's data. With a correct
   // protocol, that happens only after too many disks were lost. The simulator ends such a run
@@ -384,19 +384,19 @@ void Node::note(Level level, std::string_view fields) {
   }
 }
 
-void Node::note_event(Level level, std::string_view event, std::string_view key,
-                      std::string_view value) {
+void Node::log_named_event(Level level, std::string_view event, std::string_view key,
+                           std::string_view value) {
   wire::LogFields fields;
   fields.add("event", event);
   if (!key.empty()) {
     fields.add(key, value);
   }
-  world_.note(self_, level, fields.text());
+  world_.log_event(self_, level, fields.text());
 }
 
 // --- traces and checks ---------------------------------------------------------------------------
 
-void Node::see_message(const host::PeerMessage& message) {
+void Node::on_message(const host::PeerMessage& message) {
   if (world_.noting() && !process_->struck && message.msg != link_signal_msg) {
     world_.notes().arrives(world_.now(), self_, message.msg);
     world_.trace(
@@ -405,12 +405,12 @@ void Node::see_message(const host::PeerMessage& message) {
   }
 }
 
-void Node::see_request(const host::WaitingRequest& request) {
+void Node::on_request(const host::WaitingRequest& request) {
   check(process_->unanswered.insert(request.id.value).second);
   trace_request(request.id, request.command);
 }
 
-void Node::see_group(const Command& group, std::span<const host::Requester> requesters) {
+void Node::on_group(const Command& group, std::span<const host::Requester> requesters) {
   check(process_->unanswered.insert(requesters.front().id.value).second);
   world_.counts.requests_grouped += requesters.size();
   auto requester = requesters.begin();
@@ -434,19 +434,19 @@ void Node::trace_request(RequestId id, const Command& command) {
   }
 }
 
-void Node::see_call() {
+void Node::on_call() {
   process_->replica->check_invariants();
   ++world_.counts.calls;
 }
 
-void Node::see_effects(const Effects& effects) {
+void Node::on_effects(const Effects& effects) {
   process_->runs_long_turn = false;
   if (!effects.records.empty()) {
     dies_at(CrashPoint::before_write);
   }
   std::uint64_t number = process_->journal->next_record();
   for (const Bytes& record : effects.records) {
-    ledger_.see_appended(record);
+    ledger_.on_appended(record);
     if (world_.noting()) {
       world_.notes().records(world_.now(), self_, number++, record);
     }
@@ -460,10 +460,10 @@ void Node::see_effects(const Effects& effects) {
   }
 }
 
-void Node::see_snapshot(host::SnapshotEvent event) {
+void Node::on_snapshot(host::SnapshotEvent event) {
   world_.counts.snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
   if (event == host::SnapshotEvent::taken) {
-    space_.see_snapshot();
+    space_.on_snapshot();
   }
   world_.counts.snapshots_put_off += event == host::SnapshotEvent::deferred ? 1 : 0;
   if (event == host::SnapshotEvent::taken && verdict() >= DataVerdict::disputed) {

@@ -1,6 +1,6 @@
 // One simulated machine: a disk, a clock, and a process with a replica.
 //
-// The process runs the production code: a host::HostCore, with the real journal and snapshot files.
+// The process runs the production code: a host::MainLoop, with the real journal and snapshot files.
 // This class supplies that code's time, network and disk. It uses simulated events where a server
 // uses threads and sockets, and it injects the faults. The process can crash between any two of its
 // effects.
@@ -20,7 +20,7 @@
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
 #include "common/replica/loop/busy_time.h"
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/sim/machine/disk.h"
 #include "common/sim/machine/disk_space.h"
 #include "common/sim/machine/mounted_disk.h"
@@ -36,7 +36,7 @@ inline constexpr Duration snapshot_late = std::chrono::seconds{1};
 
 class Connections;
 
-class Node final : private host::HostDriver, private storage::DiskDriver {
+class Node final : private host::LoopEnvironment, private storage::DiskDriver {
  public:
   Node(World& world, Protocol& protocol, const Scenario& scenario, NodeId self);
   ~Node() override { mounted_.lose_power_after(0); }
@@ -48,7 +48,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   /// must outlive the node's processes.
   void use(Connections& connections) { connections_ = &connections; }
   /// Delivers the handshake of a peer whose connection has just begun.
-  void hear(NodeId from, const Introduction& introduction);
+  void hear(NodeId from, const Handshake& handshake);
 
   /// Writes a first snapshot, as `quintet restore` does. The node must be down, on an empty disk.
   void restore(const std::vector<Bytes>& chunks);
@@ -139,7 +139,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     std::shared_ptr<SubscriberCounts> subscribers;
     /// Lets a change of `subscribers` wake the node while the process lives.
     std::shared_ptr<Node*> wakes;
-    std::unique_ptr<host::HostCore> core;
+    std::unique_ptr<host::MainLoop> core;
     host::InputQueue queue;
     host::TurnInput input;
 
@@ -178,7 +178,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     std::map<std::uint64_t, std::string> ops;  // the operation of each such request, for the log
   };
 
-  // Defined in node.cc: input, turns, and the calls from the HostCore.
+  // Defined in node.cc: input, turns, and the calls from the MainLoop.
   void receive(const Envelope& envelope);
   void accept(Ask& ask);
   void plan_run();
@@ -190,14 +190,14 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void finish_event();
   void plan_wake();
   bool dies_releasing();
-  void check_standing(const Send& send);
+  void check_member_state(const Send& send);
   void trace_request(RequestId id, const Command& command);
   void schedule(EventKind kind, Duration delay);
-  void note_event(Level level, std::string_view event, std::string_view key = {},
-                  std::string_view value = {});
+  void log_named_event(Level level, std::string_view event, std::string_view key = {},
+                       std::string_view value = {});
 
   Instant now() const override;
-  void note(Level level, std::string_view fields) override;
+  void log_event(Level level, std::string_view fields) override;
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Service::Done& done) override;
   void publish(std::vector<ChangeBatch>& changes) override;
@@ -209,17 +209,17 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool may_be_in_outage() const override { return scenario_.host.outages != Share{}; }
   host::Outage outage() override;
   void fail(const std::string& why) override;
-  void see_recovered(ByteView record) override { ledger_.see_recovered(record); }
-  void see_message(const host::PeerMessage& message) override;
-  void see_request(const host::WaitingRequest& request) override;
-  void see_group(const Command& group, std::span<const host::Requester> requesters) override;
-  void see_call() override;
-  void see_effects(const Effects& effects) override;
-  void see_snapshot(host::SnapshotEvent event) override;
+  void on_recovered(ByteView record) override { ledger_.on_recovered(record); }
+  void on_message(const host::PeerMessage& message) override;
+  void on_request(const host::WaitingRequest& request) override;
+  void on_group(const Command& group, std::span<const host::Requester> requesters) override;
+  void on_call() override;
+  void on_effects(const Effects& effects) override;
+  void on_snapshot(host::SnapshotEvent event) override;
 
   // node_disk.cc: the steps of the journal and of snapshots.
   void wake(storage::DiskJob job) override;
-  void tell_progress(bool at_rest) override;
+  void report_progress(bool at_rest) override;
   JobState& state_of(storage::DiskJob job);
   void plan_step(storage::DiskJob job, Duration delay);
   void plan_after(storage::DiskJob job, storage::DiskStep step);
@@ -232,7 +232,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void write_records();
   void sync_records();
   void write_snapshot();
-  void note_writes() const;
+  void log_writes() const;
   void watch_files();
 
   // node_ailments.cc: costly reads and damaged memory.
@@ -246,15 +246,15 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
 
   // node_restart.cc: starts and crashes.
   Result<storage::JournalFiles> open_journal(std::uint64_t first_record);
-  Result<host::HostCore::Recovery> recover();
-  host::HostCore::Options core_options();
+  Result<host::MainLoop::Recovery> recover();
+  host::MainLoop::Options core_options();
   void refuse(const Error& error);
   void crash(const Armed& armed);
   void rot_disk();
   void end_process();
   bool is_armed(CrashPoint point) const;
   bool dies_at(CrashPoint point);
-  void plan_power_loss(CrashPoint point, std::uint64_t changes_least, std::uint64_t changes_max);
+  void plan_power_loss(CrashPoint point, std::uint64_t changes_min, std::uint64_t changes_max);
 
   World& world_;
   Protocol& protocol_;

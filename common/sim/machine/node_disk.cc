@@ -70,8 +70,8 @@ std::optional<Violation> Node::judge_volume() const {
 void Node::watch_files() {
   const storage::Journal& journal = *process_->journal;
   const bool is_new = boot_ == 0 && journal.next_record() == 0;
-  space_.see_replica(*process_->replica);
-  space_.see_journal(journal.bytes_written(), process_->core->awaits_snapshot());
+  space_.on_replica(*process_->replica);
+  space_.on_journal(journal.bytes_written(), process_->core->awaits_snapshot());
   if (const std::optional<Violation> wrong = space_.judge_files(is_new)) {
     world_.fail(wrong->invariant, fmt::format("node {}: {}", self_.value, wrong->detail));
   }
@@ -86,11 +86,11 @@ void Node::wake(DiskJob job) {
   }
   const DiskSpec& disk = scenario_.disk;
   const Span& of_segments = disk.timed_syncs == TimedSyncs::all ? segment_step : disk.sync;
-  const Span& takes = job == DiskJob::snapshot ? disk.snapshot_piece : of_segments;
+  const Span& takes = job == DiskJob::snapshot ? disk.snapshot_chunk : of_segments;
   plan_step(job, std::max(Duration{1}, random_.between(takes.low, takes.high)));
 }
 
-void Node::tell_progress(bool /*at_rest*/) {
+void Node::report_progress(bool /*at_rest*/) {
   if (!process_->syncing) {  // during a sync, sync_records() runs the next turn itself
     plan_run();
   }
@@ -203,7 +203,7 @@ void Node::write_records() {
     plan_power_loss(CrashPoint::after_write, 1, 14);
     journal.write();
     journal.prepare_segments();
-    note_writes();
+    log_writes();
     dies_at(CrashPoint::after_write);
     return;
   }
@@ -212,7 +212,7 @@ void Node::write_records() {
     return plan_after(DiskJob::records, step);
   }
   process.syncing = true;
-  note_writes();
+  log_writes();
   plan_step(DiskJob::records, draw_sync());
 }
 
@@ -223,7 +223,7 @@ void Node::sync_records() {
   plan_power_loss(CrashPoint::sync_fails, 0, 0);
   const DiskStep step = journal.sync();
   process.syncing = false;
-  ledger_.see_synced(journal.durable_records());
+  ledger_.set_synced(journal.durable_records());
   if (dies_at(CrashPoint::sync_fails)) {
     return finish_event();
   }
@@ -231,7 +231,7 @@ void Node::sync_records() {
   if (step == DiskStep::done) {
     ++world_.counts.syncs;
     world_.counts.records += journal.durable_records() - before;
-    note_writes();
+    log_writes();
     if (world_.noting()) {
       world_.trace(self_, Level::debug,
                    "event=sync records=" + std::to_string(journal.durable_records() - before));
@@ -243,7 +243,7 @@ void Node::sync_records() {
   return dies ? finish_event() : take_turn();
 }
 
-void Node::note_writes() const {
+void Node::log_writes() const {
   if (world_.noting()) {
     const std::uint64_t synced = process_->journal->durable_records();
     world_.notes().writes(world_.now(), self_, synced + process_->journal->batch_records(), synced);

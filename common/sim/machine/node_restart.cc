@@ -80,12 +80,12 @@ void Node::restore(const std::vector<Bytes>& chunks) {
   std::uint64_t state_bytes = 0;
   for (const Bytes& chunk : chunks) {
     state_bytes += chunk.size();
-    space_.see_state(state_bytes);
+    space_.set_state_bytes(state_bytes);
     check(!files.add(chunk));
   }
   check(!files.finish());
   ledger_.forget();
-  note_event(Level::info, "restored");
+  log_named_event(Level::info, "restored");
 }
 
 void Node::start() {
@@ -120,17 +120,17 @@ void Node::start() {
     return finish_event();
   }
   world_.counts.torn_tails += recovery->torn_bytes > 0 ? 1 : 0;
-  note(Level::info, wire::LogFields{}
-                        .add("event", "start")
-                        .add("snapshot", recovery->snapshot_record)
-                        .add("records", recovery->records)
-                        .add("torn_bytes", recovery->torn_bytes)
-                        .text());
+  log_event(Level::info, wire::LogFields{}
+                             .add("event", "start")
+                             .add("snapshot", recovery->snapshot_record)
+                             .add("records", recovery->records)
+                             .add("torn_bytes", recovery->torn_bytes)
+                             .text());
   if (connections_ != nullptr) {
     connections_->open(self_);
   }
-  world_.see_process(self_, process_->subscribers);
-  world_.see_host(self_, &*process_->core);
+  world_.on_process(self_, process_->subscribers);
+  world_.on_host(self_, &*process_->core);
   process_->core->start();
   start_with_damage();
   take_turn();
@@ -148,7 +148,7 @@ Result<storage::JournalFiles> Node::open_journal(std::uint64_t first_record) {
                                       .first_segment_bytes = first_bytes});
 }
 
-Result<host::HostCore::Recovery> Node::recover() {
+Result<host::MainLoop::Recovery> Node::recover() {
   const std::uint64_t segment_bytes = in_whole_units(scenario_.disk.segment_bytes);
   auto files = open_journal(0);
   if (!files) {
@@ -156,7 +156,7 @@ Result<host::HostCore::Recovery> Node::recover() {
   }
   Process& process = *process_;
   DiskDriver& disk_driver = *this;
-  HostDriver& host_driver = *this;
+  LoopEnvironment& environment = *this;
   process.journal = std::make_unique<TimedJournal>(
       std::move(*files), storage::Journal::Limits{segment_bytes, scenario_.host.journal_bytes},
       disk_driver, owed_syncs(storage::DiskJob::records));
@@ -164,8 +164,8 @@ Result<host::HostCore::Recovery> Node::recover() {
                                                                     process.journal->id());
   process.snapshot_writer = std::make_unique<storage::SnapshotWriter>(
       *process.snapshot_files, *process.journal, disk_driver, chunks_waiting_max);
-  process.core = std::make_unique<host::HostCore>(
-      *process.replica, *process.journal, *process.snapshot_writer, host_driver, core_options());
+  process.core = std::make_unique<host::MainLoop>(
+      *process.replica, *process.journal, *process.snapshot_writer, environment, core_options());
 
   ledger_.begin_recovery();
   auto recovery = process.core->recover();
@@ -176,7 +176,7 @@ Result<host::HostCore::Recovery> Node::recover() {
   return recovery;
 }
 
-host::HostCore::Options Node::core_options() {
+host::MainLoop::Options Node::core_options() {
   // A snapshot is due after `snapshot_after` bytes of records. The files' size is no good measure,
   // because a simulated journal's files are mostly padding. If the last snapshot was larger than
   // `snapshot_after`, wait for as many bytes as it had, so that snapshots stay worth their cost.
@@ -205,11 +205,11 @@ host::HostCore::Options Node::core_options() {
                     .directory = data_directory,
                     .interval = compares_every},
           .outage_known_after = may_be_in_outage() ? milliseconds{200} : Duration{},
-          .window_bytes_least = scenario_.host.window_bytes};
+          .window_bytes_min = scenario_.host.window_bytes};
 }
 
 void Node::refuse(const Error& error) {
-  note_event(Level::error, "refused", "why", error.message);
+  log_named_event(Level::error, "refused", "why", error.message);
   awaits_disk_ = storage::may_pass(error.code);
   refused_ = !awaits_disk_;
   world_.counts.refused_starts += refused_ ? 1 : 0;
@@ -267,10 +267,9 @@ bool Node::dies_at(CrashPoint point) {
 /// If a crash is armed for `point`, makes the power fail during the next step: after a random
 /// number of changes to the disk, or at the step's end. The caller must call dies_at() after the
 /// step.
-void Node::plan_power_loss(CrashPoint point, std::uint64_t changes_least,
-                           std::uint64_t changes_max) {
+void Node::plan_power_loss(CrashPoint point, std::uint64_t changes_min, std::uint64_t changes_max) {
   if (is_armed(point)) {
-    mounted_.lose_power_after(random_.between(changes_least, changes_max));
+    mounted_.lose_power_after(random_.between(changes_min, changes_max));
   }
 }
 
@@ -278,7 +277,7 @@ void Node::crash(const Armed& armed) {
   held_down_by_.push_back(armed.fault);
   if (up()) {
     ++world_.counts.crashes;
-    note_event(Level::warn, "crash", "point", name_of(armed.point));
+    log_named_event(Level::warn, "crash", "point", name_of(armed.point));
     end_process();
     disk_.crash(random_);
     // The crash comes either from a fault of the scenario, or from the operator who stops the node.
@@ -298,11 +297,11 @@ void Node::crash(const Armed& armed) {
     dependent_write_.reset();
     disk_.wipe();
     ledger_.forget();
-    note_event(Level::warn, "disk_wiped");
+    log_named_event(Level::warn, "disk_wiped");
   } else if (armed.damage == DiskDamage::older && older_disk_) {
     disk_ = older_disk_->copy();
     ledger_.forget();
-    note_event(Level::warn, "disk_older");
+    log_named_event(Level::warn, "disk_older");
   }
 }
 
@@ -314,10 +313,10 @@ void Node::crash(const Armed& armed) {
 void Node::rot_disk() {
   const DiskSpec& spec = scenario_.disk;
   const bool may_lack_spare =
-      scenario_.follows_restore || (spec.snapshot_least > 0 && (was_filled_ || has_volumes(spec)));
+      scenario_.follows_restore || (spec.snapshot_min > 0 && (was_filled_ || has_volumes(spec)));
   const std::string file = disk_.rot(random_);
   lost_only_copy_ = may_lack_spare && is_only_copy(disk_, data_directory, file);
-  note_event(Level::warn, "disk_rot", "file", file);
+  log_named_event(Level::warn, "disk_rot", "file", file);
 }
 
 /// Cuts the disk's power and then destroys the process, so that its destructors change nothing on
@@ -327,8 +326,8 @@ void Node::end_process() {
   process_.reset();
   mounted_.restore_power();
   ++boot_;
-  world_.see_process(self_, nullptr);
-  world_.see_host(self_, nullptr);
+  world_.on_process(self_, nullptr);
+  world_.on_host(self_, nullptr);
   if (connections_ != nullptr) {
     connections_->close(self_);
   }
@@ -339,7 +338,7 @@ void Node::end_process() {
 void Node::resume() {
   check(pauses_ > 0);
   if (--pauses_ == 0 && up()) {
-    note_event(Level::warn, "resume");
+    log_named_event(Level::warn, "resume");
     plan_run();
     continue_held_jobs();
   }

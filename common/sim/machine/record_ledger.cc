@@ -8,11 +8,11 @@
 
 namespace kv::sim {
 
-void RecordLedger::see_appended(ByteView record) {
+void RecordLedger::on_appended(ByteView record) {
   checksums_.emplace_back(wire::checksum(record));
 }
 
-void RecordLedger::see_recovered(ByteView record) {
+void RecordLedger::on_recovered(ByteView record) {
   recovered_.push_back(wire::checksum(record));
 }
 

@@ -13,16 +13,16 @@ namespace kv::sim {
 
 class RecordLedger {
  public:
-  void see_appended(ByteView record);
+  void on_appended(ByteView record);
   /// The journal says that all records below this number are durable.
-  void see_synced(std::uint64_t records) { synced_ = records; }
+  void set_synced(std::uint64_t records) { synced_ = records; }
 
-  /// Call begin_recovery() when a recovery begins, see_recovered() for each record that it finds,
+  /// Call begin_recovery() when a recovery begins, on_recovered() for each record that it finds,
   /// and end_recovery() when it has succeeded. `from` is the number of the first recovered record.
   /// end_recovery() returns an error if records were lost or changed without the journal noticing
   /// it.
   void begin_recovery() { recovered_.clear(); }
-  void see_recovered(ByteView record);
+  void on_recovered(ByteView record);
   Result<> end_recovery(std::uint64_t from);
 
   /// Call it when the disk was lost. The ledger then accepts whatever the next recovery finds,

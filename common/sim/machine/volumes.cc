@@ -51,7 +51,7 @@ class VolumeDraws {
     DiskSpec& disk = scenario_.disk;
     disk.planned = percent(random_.chance(0.9) ? 100 : 1000);
     disk.limit = random_.chance(0.3) ? SpaceLimit::quota : SpaceLimit::volume;
-    disk.snapshot_piece.high = std::chrono::microseconds{100 << random_.below(9)};
+    disk.snapshot_chunk.high = std::chrono::microseconds{100 << random_.below(9)};
     if (load == VolumeLoad::alone && protocol_.survives_delays && random_.chance(0.1)) {
       return only_slow_syncs();
     }
@@ -99,7 +99,8 @@ class VolumeDraws {
     load.operations = 12 * load.keys;
     load.puts = 1000;
     load.clients = std::max(load.clients, 4U);
-    load.patience = std::max<Duration>(load.patience, seconds{2});  // clients wait for space
+    load.operation_timeout =
+        std::max<Duration>(load.operation_timeout, seconds{2});  // clients wait for space
     load.once = load.batches = {};
     load.shrinks_every = 0;
   }
@@ -164,7 +165,7 @@ class VolumeDraws {
     load.clients = protocol_.elects_leader ? number(2, 4) : 1;
     load.think = {{}, 2 * begins * load.clients / (4 * load.keys)};
     load.operations += 4 * load.keys;  // these operations fill the store before the disks slow down
-    load.timeout = load.patience = scenario_.host.timeout + seconds{1};
+    load.timeout = load.operation_timeout = scenario_.host.timeout + seconds{1};
     load.after = 5;
     add({.at = begins, .lasts = seconds{60}, .factor = number(20, 100)}, true, 0);
   }
@@ -177,19 +178,19 @@ class VolumeDraws {
 }  // namespace
 
 std::optional<host::SnapshotRule> snapshot_rule_of(const DiskSpec& disk) {
-  if (disk.snapshot_least == 0) {
+  if (disk.snapshot_min == 0) {
     return std::nullopt;
   }
-  // A snapshot is due after enough bytes of journal, or after enough work. work_least is so low
+  // A snapshot is due after enough bytes of journal, or after enough work. work_min is so low
   // that the work of plain writes sometimes triggers the snapshot first.
-  return host::SnapshotRule{.journal_bytes_least = disk.snapshot_least,
-                            .work_least = disk.snapshot_least / 32,
+  return host::SnapshotRule{.journal_bytes_min = disk.snapshot_min,
+                            .work_min = disk.snapshot_min / 32,
                             .idle_after = volumes_rest / 3};
 }
 
 std::size_t scale_of(const DiskSpec& disk) {
-  const auto least = static_cast<std::size_t>(host::SnapshotRule{}.journal_bytes_least);
-  return disk.snapshot_least == 0 ? 1 : std::max<std::size_t>(least / disk.snapshot_least, 1);
+  const auto least = static_cast<std::size_t>(host::SnapshotRule{}.journal_bytes_min);
+  return disk.snapshot_min == 0 ? 1 : std::max<std::size_t>(least / disk.snapshot_min, 1);
 }
 
 Scenario with_snapshot_rule(Scenario scenario) {
@@ -197,7 +198,7 @@ Scenario with_snapshot_rule(Scenario scenario) {
   const SegmentSizes segments{scaled(SegmentSizes::first_bytes_default),
                               scaled(SegmentSizes::bytes_max_default)};
   DiskSpec& disk = scenario.disk;
-  disk.snapshot_least = scaled(host::SnapshotRule{}.journal_bytes_least);
+  disk.snapshot_min = scaled(host::SnapshotRule{}.journal_bytes_min);
   disk.first_segment_bytes = static_cast<std::uint32_t>(segments.first_bytes());
   disk.segment_bytes = static_cast<std::uint32_t>(segments.bytes_max());
   disk.timed_syncs = has_time_for_segments(scenario) ? TimedSyncs::all : TimedSyncs::records;

@@ -16,7 +16,7 @@ bool stays_in(const DisksOfCluster& list, const DiskOfMember& member) {
 
 }  // namespace
 
-void ExcuseFinder::see(NodeId node, const Replica* replica) {
+void ExcuseFinder::observe(NodeId node, const Replica* replica) {
   Seen& seen = seen_[node];
   const bool is_new = std::exchange(seen.replica, replica) != replica;
   if (replica == nullptr) {
@@ -28,24 +28,24 @@ void ExcuseFinder::see(NodeId node, const Replica* replica) {
     return;
   }
   std::vector<DisksOfCluster> lists = protocol_.voters_in_use(*replica);
-  const Introduction introduction = members.members().introduction;
-  if (introduction.disk != 0) {
-    seen.disk = introduction.disk;
-    seen.standing = introduction.standing;
-    seen.has_waited = seen.has_waited || seen.standing == DiskStanding::waiting;
-    look_for_founding(seen, introduction.list.cluster);
+  const Handshake handshake = members.members().handshake;
+  if (handshake.disk != 0) {
+    seen.disk = handshake.disk;
+    seen.state = handshake.state;
+    seen.has_waited = seen.has_waited || seen.state == DiskMemberState::waiting;
+    look_for_founding(seen, handshake.list.cluster);
   }
   if (lists.empty()) {
     return;
   }
-  if (!seen.lists.empty() && seen.standing == DiskStanding::member) {
+  if (!seen.lists.empty() && seen.state == DiskMemberState::member) {
     look_for_removal(seen.lists.back(), lists.back());
   }
   // In a protocol with majority quorums, `seen.oldest` (the version of the oldest member list that
   // the node needs) must never fall. After a restart, a replica may have forgotten that a newer
   // member list was committed, and may report an older list again.
   seen.oldest = std::max(lists.front().version, protocol_.needs_majority() ? seen.oldest : 0);
-  if (seen.standing == DiskStanding::member && lists.front().version > newest_.version) {
+  if (seen.state == DiskMemberState::member && lists.front().version > newest_.version) {
     newest_ = lists.front();
   }
   seen.lists = std::move(lists);
@@ -100,7 +100,7 @@ void ExcuseFinder::start_as_founder(NodeId node, bool is_reached) {
 }
 
 void ExcuseFinder::look_for_founding(const Seen& seen, std::uint64_t cluster) {
-  if (seen.standing != DiskStanding::member) {
+  if (seen.state != DiskMemberState::member) {
     return;
   }
   if (seen.may_found_again && !seen.has_waited && (cluster == 0 || cluster != cluster_)) {
@@ -153,7 +153,7 @@ void ExcuseFinder::look_for_return() {
 /// rolled back to older copies still vote, and can outvote the current disks. And in a protocol
 /// where one disk is enough, a former member with old data can take over once all members are lost.
 void ExcuseFinder::look_for_lost_data(const Seen& seen) {
-  if (seen.standing != DiskStanding::member) {
+  if (seen.state != DiskMemberState::member) {
     return;
   }
   const std::uint64_t oldest = oldest_version_in_use();
@@ -214,12 +214,12 @@ bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   bool has_stuck_founder = false;
   for (const DiskOfMember& member : list.members) {
     const Seen* const holder = holder_of(member);
-    const bool speaks = holder != nullptr && holder->standing == DiskStanding::member;
+    const bool speaks = holder != nullptr && holder->state == DiskMemberState::member;
     if (!is_lost(member)) {
       left += speaks || member.disk != 0 ? 1 : 0;
       members_left += speaks ? 1 : 0;
       has_stuck_founder |= !protocol_.needs_majority() && member.disk == 0 && holder != nullptr &&
-                           holder->standing == DiskStanding::founding;
+                           holder->state == DiskMemberState::founding;
     }
   }
   const bool has_loss =

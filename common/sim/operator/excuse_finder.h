@@ -23,7 +23,7 @@ class ExcuseFinder {
 
   /// Call it after each step of that node. `replica` must implement Members, or be null if the node
   /// is down.
-  void see(NodeId node, const Replica* replica);
+  void observe(NodeId node, const Replica* replica);
   /// Call it when a fault has emptied, damaged or rolled back the node's disk, or has killed the
   /// node's machine for good.
   void lose_disk(NodeId node, bool is_rolled_back);
@@ -63,7 +63,7 @@ class ExcuseFinder {
     const Replica* replica = nullptr;
     std::uint64_t version = 0;  // Members::members_version()
     std::uint64_t disk = 0;
-    DiskStanding standing = DiskStanding::founding;
+    DiskMemberState state = DiskMemberState::founding;
     std::vector<DisksOfCluster> lists;
     std::uint64_t oldest = 0;  // the replica needs no member list with a lower version
     bool may_found_again = false;

@@ -47,8 +47,8 @@ void OperatedCluster::connect_nodes() {
       world_, static_cast<std::uint32_t>(nodes_.size()),
       Connections::Callbacks{
           .is_paused = [this](NodeId id) { return node(id).paused(); },
-          .introduce = [this](NodeId to, NodeId from,
-                              const Introduction& its) { node(to).hear(from, its); }});
+          .send_handshake = [this](NodeId to, NodeId from,
+                                   const Handshake& its) { node(to).hear(from, its); }});
   connections_ = own_connections_.get();
   for (const auto& each : nodes_) {
     each->use(*connections_);
@@ -125,9 +125,9 @@ void OperatedCluster::empty_damaged_replicas() {
 
 // --- what only the simulator sees ----------------------------------------------------------------
 
-void OperatedCluster::see(NodeId node) {
+void OperatedCluster::observe(NodeId node) {
   const Node& stepped = this->node(node);
-  finder_.see(node, stepped.replica());
+  finder_.observe(node, stepped.replica());
   if (const std::uint64_t old = machine(node).emptied_disk;
       old != 0 && finder_.disk_of(node) == old) {
     world_.fail("an_empty_disk_gets_a_new_id",
@@ -143,7 +143,7 @@ void OperatedCluster::see(NodeId node) {
   }
 }
 
-void OperatedCluster::see_fault(std::uint32_t index, const Fault& fault, NodeId node) {
+void OperatedCluster::on_fault(std::uint32_t index, const Fault& fault, NodeId node) {
   if (breaks_leases(fault)) {
     finder_.void_leases();
   }
@@ -154,7 +154,7 @@ void OperatedCluster::see_fault(std::uint32_t index, const Fault& fault, NodeId 
   }
   if (fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older) {
     const bool is_older = fault.damage == DiskDamage::older;
-    see_emptied(node);
+    on_emptied(node);
     struck.emptied_disk = is_older ? 0 : struck.emptied_disk;
     finder_.lose_disk(node, is_older);
     finder_.replace_directory(node);
@@ -162,7 +162,7 @@ void OperatedCluster::see_fault(std::uint32_t index, const Fault& fault, NodeId 
   }
 }
 
-void OperatedCluster::see_emptied(NodeId id) {
+void OperatedCluster::on_emptied(NodeId id) {
   machine(id).emptied_disk = finder_.disk_of(id);
   machine(id).emptied_until = std::max(world_.now(), world_.last_arrival_from(id));
 }
@@ -171,7 +171,7 @@ DisksOfCluster OperatedCluster::newest_list() const {
   DisksOfCluster newest;
   for (const auto& each : nodes_) {
     if (const auto* const replica = dynamic_cast<const Members*>(each->replica())) {
-      DisksOfCluster list = replica->members().introduction.list;
+      DisksOfCluster list = replica->members().handshake.list;
       if (list.version > newest.version) {
         newest = std::move(list);
       }
@@ -199,16 +199,15 @@ void OperatedCluster::check_done(const Change& change) {
   const NodeId changed = change.what.node;
   const MemberList list = replica->members();
   const auto member = std::ranges::find(list.members, changed, &Member::node);
-  const MemberStanding standing =
-      member == list.members.end() ? MemberStanding::leaving : member->standing;
-  const DiskOfMember* const listed = list.introduction.list.find(changed);
+  const MemberState state = member == list.members.end() ? MemberState::leaving : member->state;
+  const DiskOfMember* const listed = list.handshake.list.find(changed);
   const bool has_emptied_disk = listed != nullptr && listed->disk != 0 &&
                                 listed->disk == machine(changed).emptied_disk &&
                                 machine(changed).emptied_until < change.asked;
   const bool adds = change.what.verb == MemberVerb::add;
-  const bool is_shown = adds ? standing == MemberStanding::voter && !has_emptied_disk
-                             : standing == MemberStanding::leaving;
-  const bool is_outdated = change.newest.version > list.introduction.list.version &&
+  const bool is_shown =
+      adds ? state == MemberState::voter && !has_emptied_disk : state == MemberState::leaving;
+  const bool is_outdated = change.newest.version > list.handshake.list.version &&
                            (change.newest.find(changed) != nullptr) != adds;
   if (!is_shown || is_outdated) {
     world_.fail("a_change_that_is_ok_is_done",
@@ -220,8 +219,8 @@ void OperatedCluster::check_done(const Change& change) {
 
 void OperatedCluster::record_excuse(Excuse excuse) {
   excuse_ = excuse;
-  world_.note({0}, Level::warn,
-              wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
+  world_.log_event({0}, Level::warn,
+                   wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
 }
 
 /// Chooses the flags for a node's start. The manual prescribes --join for a new directory. By
@@ -276,7 +275,7 @@ NodeStatus OperatedCluster::status(NodeId id) const {
     return status;
   }
   MemberList list = dynamic_cast<const Members&>(*asked.replica()).members();
-  status.state = list.introduction.standing == DiskStanding::waiting ? refused : running;
+  status.state = list.handshake.state == DiskMemberState::waiting ? refused : running;
   status.leader = list.leader;
   status.members = std::move(list.members);
   for (const auto& peer : nodes_) {
@@ -305,7 +304,7 @@ void OperatedCluster::start_empty(NodeId id) {
   static_cast<void>(protocol_.may_lose_disk(id));
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
   callbacks_.after_step(id);
-  see_emptied(id);
+  on_emptied(id);
   if (connections_) {
     connections_->forget_flags(id);
     if (random_.chance(0.5)) {
@@ -350,8 +349,7 @@ void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change
   using std::chrono::microseconds;
   // Some protocols can repair a cluster from a single disk. Their hardest case is a removal of one
   // of two members, during which the other member loses its disk.
-  const auto voters =
-      std::ranges::count(status(at).members, MemberStanding::voter, &Member::standing);
+  const auto voters = std::ranges::count(status(at).members, MemberState::voter, &Member::state);
   const bool strikes_last =
       !protocol_.needs_majority() && change.verb == MemberVerb::remove && voters == 2 &&
       status(change.node).state == NodeStatus::State::running &&
@@ -380,7 +378,7 @@ void OperatedCluster::log_command(std::string_view verb, NodeId on, NodeId at) {
   if (at.value != 0) {
     fields.add("at", at.value);
   }
-  world_.note({0}, Level::info, fields.text());
+  world_.log_event({0}, Level::info, fields.text());
 }
 
 }  // namespace kv::sim

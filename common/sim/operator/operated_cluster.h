@@ -36,8 +36,8 @@ class OperatedCluster final : public OperatorDriver, private Console {
   void take_over(RestoreDrill& drill);
 
   void handle(const Event& event) override;
-  void see(NodeId node) override;
-  void see_fault(std::uint32_t index, const Fault& fault, NodeId node) override;
+  void observe(NodeId node) override;
+  void on_fault(std::uint32_t index, const Fault& fault, NodeId node) override;
   void will_be_reached(NodeId node) override { machine(node).is_reached = true; }
   void begin_repair(Duration within) override;
   bool has_connections() const override { return connections_ != nullptr; }
@@ -76,7 +76,7 @@ class OperatedCluster final : public OperatorDriver, private Console {
   void connect_nodes();
   void look();
   void empty_damaged_replicas();
-  void see_emptied(NodeId id);
+  void on_emptied(NodeId id);
   DisksOfCluster newest_list() const;
   void check_done(const Change& change);
   OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);

@@ -68,7 +68,7 @@ Duration Operator::look(Instant now) {
     return soon;
   }
   change_at_will();
-  return voters() < habits_.members_least ? soon : soon * 2;
+  return voters() < habits_.members_min ? soon : soon * 2;
 }
 
 // --- what the operator sees ----------------------------------------------------------------------
@@ -85,7 +85,7 @@ void Operator::survey() {
     std::optional<Instant>& since = known(node).missing_since;
     const bool is_missing = std::ranges::find(missing, node) != missing.end();
     since = is_missing ? std::optional{since.value_or(now_)} : std::nullopt;
-    if (node != leader_ && may_lead(leader_) && standing_of(node) == MemberStanding::voter) {
+    if (node != leader_ && may_lead(leader_) && member_state_of(node) == MemberState::voter) {
       known(node).has_old_directory = false;
     }
   }
@@ -123,25 +123,25 @@ bool Operator::choose_leader() {
 
 /// Returns the node's member state at the leader, or nothing if the node is not listed or is
 /// leaving.
-std::optional<MemberStanding> Operator::standing_of(NodeId node) const {
+std::optional<MemberState> Operator::member_state_of(NodeId node) const {
   const std::vector<Member>& members = known(leader_).status.members;
   const auto member = std::ranges::find(members, node, &Member::node);
-  const bool is_listed = member != members.end() && member->standing != MemberStanding::leaving;
-  return is_listed ? std::optional{member->standing} : std::nullopt;
+  const bool is_listed = member != members.end() && member->state != MemberState::leaving;
+  return is_listed ? std::optional{member->state} : std::nullopt;
 }
 
 std::size_t Operator::voters() const {
   return static_cast<std::size_t>(
-      std::ranges::count(known(leader_).status.members, MemberStanding::voter, &Member::standing));
+      std::ranges::count(known(leader_).status.members, MemberState::voter, &Member::state));
 }
 
 bool Operator::needs_repair(NodeId node) const {
   const Known& seen = known(node);
-  const std::optional<MemberStanding> standing = standing_of(node);
-  if (!standing) {
+  const std::optional<MemberState> state = member_state_of(node);
+  if (!state) {
     return seen.unfinished == MemberVerb::remove;
   }
-  if (standing != MemberStanding::voter || seen.status.state == State::refused ||
+  if (state != MemberState::voter || seen.status.state == State::refused ||
       seen.status.state == State::damaged || seen.is_blamed) {
     return true;
   }
@@ -170,7 +170,8 @@ void Operator::repair(NodeId node) {
   if (std::exchange(seen.is_blamed, false) && !has_no_process(seen.status)) {
     return console_.stop(node);  // the node is then missing, and is removed like any other
   }
-  const bool may_add = standing_of(node) && !seen.missing_since && !has_no_process(seen.status) &&
+  const bool may_add = member_state_of(node) && !seen.missing_since &&
+                       !has_no_process(seen.status) &&
                        seen.failures % (3 * failures_max) < failures_max;
   if (may_add && (seen.unfinished == MemberVerb::add || random_.chance(0.5))) {
     return ask(MemberVerb::add, node);
@@ -185,19 +186,19 @@ void Operator::change_at_will() {
   if (habits_.upgrades && !has_raised_ && random_.chance(0.4)) {
     return upgrade();
   }
-  const bool may_remove = voters() > habits_.members_least;
+  const bool may_remove = voters() > habits_.members_min;
   std::vector<NodeId> choice = nodes_;
-  std::erase_if(choice, [&](NodeId node) { return !may_remove && standing_of(node); });
+  std::erase_if(choice, [&](NodeId node) { return !may_remove && member_state_of(node); });
   if (choice.empty() || random_.chance(0.1)) {
     const MemberVerb verb = random_.chance(0.7) ? MemberVerb::transfer : MemberVerb::add;
     const NodeId any = nodes_[random_.below(nodes_.size())];
-    return standing_of(any) && random_.chance(0.5) ? ask(verb, any) : void();
+    return member_state_of(any) && random_.chance(0.5) ? ask(verb, any) : void();
   }
   const NodeId node = choice[random_.below(choice.size())];
   if (known(node).is_removed && random_.chance(0.15)) {
     console_.stop(node);  // by mistake, the old machine boots again
     console_.start(node);
-  } else if (!standing_of(node)) {
+  } else if (!member_state_of(node)) {
     add(node);
   } else {
     ask(MemberVerb::remove, node);
@@ -221,7 +222,7 @@ void Operator::upgrade() {
 void Operator::move_leader() {
   const NodeId other = nodes_[random_.below(nodes_.size())];
   const bool is_follower =
-      !may_lead(other) && standing_of(other) && known(other).status.state == State::running;
+      !may_lead(other) && member_state_of(other) && known(other).status.state == State::running;
   if (is_follower && random_.chance(0.4)) {
     return ask(MemberVerb::transfer, other);
   }
@@ -266,7 +267,7 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   // In two-phase commit, a member can't add or remove itself. So send the command to another
   // member.
   const auto other = std::ranges::find_if(nodes_, [&](NodeId each) {
-    return each != node && may_lead(each) && standing_of(each) == MemberStanding::voter;
+    return each != node && may_lead(each) && member_state_of(each) == MemberState::voter;
   });
   leader_ = leader_ == node && other != nodes_.end() ? *other : leader_;
   const std::string name = "node" + std::to_string(node.value);
@@ -315,7 +316,7 @@ void Operator::try_members() {
   is_done_ = true;
   for (const NodeId node : nodes_) {
     Known& seen = known(node);
-    if (!standing_of(node) || (seen.has_written && seen.has_read)) {
+    if (!member_state_of(node) || (seen.has_written && seen.has_read)) {
       continue;
     }
     is_done_ = false;

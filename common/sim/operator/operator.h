@@ -99,7 +99,7 @@ class Operator {
   void survey();
   bool choose_leader();
   bool may_lead(NodeId node) const;
-  std::optional<MemberStanding> standing_of(NodeId node) const;
+  std::optional<MemberState> member_state_of(NodeId node) const;
   std::size_t voters() const;
   bool needs_repair(NodeId node) const;
   void repair(NodeId node);

@@ -37,9 +37,9 @@ class OperatorDriver {
   /// Handles EventKind::operate, EventKind::connect, or an answer for operator_client.
   virtual void handle(const Event& event) = 0;
   /// Called after each step of a node.
-  virtual void see(NodeId node) = 0;
+  virtual void observe(NodeId node) = 0;
   /// Called just before the scenario's fault with this index strikes that node.
-  virtual void see_fault(std::uint32_t index, const Fault& fault, NodeId node) = 0;
+  virtual void on_fault(std::uint32_t index, const Fault& fault, NodeId node) = 0;
   /// Called if the node's disk was wiped or rolled back, and a running member will connect to the
   /// node at once. That member knows the node's former disk ID, so it can keep the node from
   /// founding a second cluster.

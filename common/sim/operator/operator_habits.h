@@ -16,7 +16,7 @@ struct OperatorHabits {
   /// The cluster's first members are nodes 1 to this number.
   std::uint32_t founders = 1;
   /// The operator adds members up to this number, and keeps that many.
-  std::uint32_t members_least = 1;
+  std::uint32_t members_min = 1;
   Duration missing_max{};      // the operator removes a member that is missing for longer
   bool keeps_seed = false;     // the operator gives a node the same --seed at every start
   bool forces = false;         // the operator repeats a refused removal with --force
@@ -35,10 +35,10 @@ inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {
     return static_cast<std::uint32_t>(random.between(std::min(low, nodes), std::min(high, nodes)));
   };
   OperatorHabits habits;
-  habits.members_least = random.chance(0.35)  ? from(1, 2)
-                         : random.chance(0.7) ? from(3, 3)
-                                              : from(4, 5);
-  habits.founders = from(random.chance(0.8) ? habits.members_least : 1, nodes);
+  habits.members_min = random.chance(0.35)  ? from(1, 2)
+                       : random.chance(0.7) ? from(3, 3)
+                                            : from(4, 5);
+  habits.founders = from(random.chance(0.8) ? habits.members_min : 1, nodes);
   habits.missing_max = random.between(std::chrono::milliseconds{100}, std::chrono::seconds{2});
   habits.forces = random.chance(0.05);
   habits.keeps_seed = random.chance(0.2);

@@ -38,7 +38,7 @@ std::vector<Bytes> chunks_of_backup(const std::string& name) {
   store.apply(put);
   store.begin_snapshot();
   std::vector<Bytes> chunks;
-  for (Bytes chunk; store.next_snapshot_piece(chunk, snapshot_piece_bytes_max);) {
+  for (Bytes chunk; store.next_snapshot_piece(chunk, snapshot_chunk_bytes_max);) {
     chunks.push_back(chunk);
   }
   return chunks;
@@ -91,8 +91,8 @@ RestoreDrill::RestoreDrill(World& world, OperatedProtocol& protocol,
       machines_(nodes.size()),
       connections_(world, static_cast<std::uint32_t>(nodes.size()),
                    {.is_paused = [this](NodeId id) { return node(id).paused(); },
-                    .introduce = [this](NodeId to, NodeId from,
-                                        const Introduction& its) { node(to).hear(from, its); }}),
+                    .send_handshake = [this](NodeId to, NodeId from,
+                                             const Handshake& its) { node(to).hear(from, its); }}),
       probes_(world, static_cast<std::uint32_t>(nodes.size())),
       hands_over_(scenario.follows_restore),
       reads_advice_after_(milliseconds{hands_over_ && scenario.has_default_timeouts ? 2000 : 800}),
@@ -138,7 +138,7 @@ void RestoreDrill::handle(const Event& event) {
 /// Imitates a check that a real server makes before it opens its ports. A node that was restored
 /// without --peers is a cluster of its own. If its flags now name other nodes, the server may
 /// refuse to start, and this function then stops the node.
-void RestoreDrill::see(NodeId id) {
+void RestoreDrill::observe(NodeId id) {
   Machine& stepped = machine(id);
   const auto* const replica = dynamic_cast<const Members*>(node(id).replica());
   if (replica == nullptr || !stepped.directory.is_restored_alone) {
@@ -151,7 +151,7 @@ void RestoreDrill::see(NodeId id) {
   }
 }
 
-void RestoreDrill::see_fault(std::uint32_t /*index*/, const Fault& fault, NodeId /*id*/) {
+void RestoreDrill::on_fault(std::uint32_t /*index*/, const Fault& fault, NodeId /*id*/) {
   if (harms_disk_or_lasts(fault)) {
     world_.fail(
         "the_scenario_suits_restores",
@@ -263,8 +263,7 @@ void RestoreDrill::look() {
 bool RestoreDrill::is_done() const {
   const auto lists_all = [this](NodeId id) {
     const std::vector<Member> members = status(id).value_or(MemberList{}).members;
-    return std::ranges::count(members, MemberStanding::voter, &Member::standing) ==
-           std::ssize(all_);
+    return std::ranges::count(members, MemberState::voter, &Member::state) == std::ssize(all_);
   };
   return std::ranges::all_of(all_, [this](NodeId id) { return probes_.has_served(id); }) &&
          (!hands_over_ || std::ranges::all_of(all_, lists_all));
@@ -323,14 +322,14 @@ std::vector<NodeId> RestoreDrill::surviving_cluster() const {
   std::map<std::uint64_t, std::size_t> needed;
   for (const NodeId id : all_) {
     const MemberList list = status(id).value_or(MemberList{});
-    const Introduction& seen = list.introduction;
+    const Handshake& seen = list.handshake;
     const auto is_needed = [&list](const DiskOfMember& each) {
       const auto member = std::ranges::find(list.members, each.node, &Member::node);
-      return member == list.members.end() || member->standing != MemberStanding::learner;
+      return member == list.members.end() || member->state != MemberState::learner;
     };
     const auto listed =
         static_cast<std::size_t>(std::ranges::count_if(seen.list.members, is_needed));
-    if (seen.standing == DiskStanding::member && seen.list.cluster != 0) {
+    if (seen.state == DiskMemberState::member && seen.list.cluster != 0) {
       members[seen.list.cluster].push_back(id);
       needed[seen.list.cluster] = protocol_.needs_majority() ? majority(listed) : listed - 1;
     }
@@ -352,7 +351,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
   for (const NodeId id : all_) {
     const std::optional<MemberList> seen = status(id);
     const auto listed = std::ranges::find(members, id, &Member::node);
-    const bool votes = listed != members.end() && listed->standing == MemberStanding::voter;
+    const bool votes = listed != members.end() && listed->state == MemberState::voter;
     if (!seen || (votes && std::ranges::count(cluster, id) > 0)) {
       continue;
     }
@@ -367,7 +366,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
     }
     const std::string refusals =
         connections_.why_unreached(id, *leader) + connections_.why_unreached(*leader, id);
-    if (seen->introduction.standing == DiskStanding::waiting ||
+    if (seen->handshake.state == DiskMemberState::waiting ||
         refusals.contains("--join and an empty --data")) {
       empty(id);
       start(id);
@@ -386,7 +385,7 @@ bool RestoreDrill::found_anew() {
       continue;
     }
     const Directory& directory = machine(id).directory;
-    const bool waits = seen->introduction.standing == DiskStanding::waiting;
+    const bool waits = seen->handshake.state == DiskMemberState::waiting;
     const std::string mismatch = mismatch_at(id);
     if ((waits && !directory.restored_from.empty()) || mismatch.contains(restore_all_again)) {
       log_command("restores_all_again", id);
@@ -456,7 +455,7 @@ void RestoreDrill::restore_correctly(NodeId id) {
 void RestoreDrill::log_command(std::string_view verb, NodeId on) {
   last_command_ = std::string{verb} + " at " + node_text(on);
   world_.marks.insert("operator " + std::string{verb} + ";");
-  world_.note(
+  world_.log_event(
       {0}, Level::info,
       wire::LogFields{}.add("event", "operator").add("verb", verb).add("on", on.value).text());
 }
@@ -468,7 +467,7 @@ void RestoreDrill::write_directory(NodeId id, const Directory& directory) {
   machine(id) = {.directory = directory, .is_stopped = machine(id).is_stopped};
   const bool is_founder = !directory.founders.empty();
   connections_.set_descent(id, is_founder, directory.restored_from);
-  probes_.see_directory(id, is_founder ? std::optional{directory.restored_from} : std::nullopt);
+  probes_.expect_backup(id, is_founder ? std::optional{directory.restored_from} : std::nullopt);
   if (directory.restored_from.empty()) {
     return;
   }
@@ -478,7 +477,7 @@ void RestoreDrill::write_directory(NodeId id, const Directory& directory) {
       .feature_level = feature_level_,
       .revision = restored_revision({.time_ms = backup_time_ms, .revision = oldest_revision}, 0),
       .entries = 1,
-      .read_backup = [&backup](const OnPiece& on_chunk) {
+      .read_backup = [&backup](const OnChunk& on_chunk) {
         std::ranges::for_each(backup, on_chunk);
       }};
   std::vector<Bytes> chunks;

@@ -47,8 +47,8 @@ class RestoreDrill final : public OperatorDriver {
                Callbacks callbacks);
 
   void handle(const Event& event) override;
-  void see(NodeId id) override;
-  void see_fault(std::uint32_t index, const Fault& fault, NodeId id) override;
+  void observe(NodeId id) override;
+  void on_fault(std::uint32_t index, const Fault& fault, NodeId id) override;
   void begin_repair(Duration within) override;
   bool has_connections() const override { return true; }
   bool has_one_cluster() const override { return false; }

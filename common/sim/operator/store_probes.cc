@@ -16,7 +16,7 @@ constexpr Duration probe_timeout = std::chrono::seconds{2};
 
 /// Restarts the test requests at all nodes. The new directory may hold another store, and an open
 /// request could be answered by either the old or the new store.
-void StoreProbes::see_directory(NodeId node, std::optional<std::string> backup) {
+void StoreProbes::expect_backup(NodeId node, std::optional<std::string> backup) {
   probes_.at(node.value - 1).backup = std::move(backup);
   for (Probe& probe : probes_) {
     probe = {.backup = std::move(probe.backup)};
@@ -73,7 +73,7 @@ void StoreProbes::on_answer(const Told& told) {
     case Step::read_name:
       probe->step = reply.status == Status::ok ? Step::read_backup : Step::give_name;
       if (reply.status == Status::ok) {
-        see_name(node, reply.value);
+        on_name(node, reply.value);
       }
       break;
     case Step::give_name:
@@ -97,7 +97,7 @@ void StoreProbes::on_answer(const Told& told) {
   }
 }
 
-void StoreProbes::see_name(NodeId node, const std::string& name) {
+void StoreProbes::on_name(NodeId node, const std::string& name) {
   if (!name_.empty() && name != name_) {
     world_.fail("one_store_serves_under_one_set_of_flags",
                 "two different stores serve: " + node_text(named_at_) + " serves the store named " +

@@ -26,7 +26,7 @@ class StoreProbes {
   /// Call it when the node has got another directory, so that another store may serve from now on.
   /// The node's store must come from the backup with this name, or from no backup if the name is
   /// empty. With std::nullopt, the node joins a cluster, and may serve any store.
-  void see_directory(NodeId node, std::optional<std::string> backup);
+  void expect_backup(NodeId node, std::optional<std::string> backup);
   /// Sends the node's next request, unless one is under way.
   void ask(NodeId node);
   /// Handles the answer to a request of ask(). Answers to other requests are ignored.
@@ -46,7 +46,7 @@ class StoreProbes {
     bool has_served = false;
   };
 
-  void see_name(NodeId node, const std::string& name);
+  void on_name(NodeId node, const std::string& name);
 
   World& world_;
   std::vector<Probe> probes_;

@@ -59,7 +59,7 @@ struct Load {
   /// How long a client waits for one attempt before it retries.
   Duration timeout = std::chrono::milliseconds{200};
   /// How long a client tries an operation before it gives up with an unknown outcome.
-  Duration patience = std::chrono::seconds{2};
+  Duration operation_timeout = std::chrono::seconds{2};
   Share once;  // the share of the operations that are sent only once, without a retry
   /// The share of the puts that write several keys at once. Some of these batches require that one
   /// key still has the value that was read before.
@@ -85,7 +85,7 @@ struct Load {
     visit("swaps", self.swaps);
     visit("think", self.think);
     visit("timeout", self.timeout);
-    visit("patience", self.patience);
+    visit("patience", self.operation_timeout);
     visit("once", self.once);
     visit("batches", self.batches);
     visit("after", self.after);
@@ -144,14 +144,14 @@ struct DiskSpec {
   std::uint32_t segment_bytes = 64 * 1024;  // the size of a journal segment
   /// A snapshot is due after this many bytes of journal since the last snapshot. 0 means never.
   std::uint32_t snapshot_after = 256 * 1024;
-  Span snapshot_piece{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
+  Span snapshot_chunk{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
   std::uint32_t first_segment_bytes = 0;  // segments grow from this to segment_bytes; 0: no growth
   /// If not 0, snapshots are taken by the same rule as in real servers, and snapshot_after is
   /// ignored. This is then the least number of journal bytes between two snapshots.
-  std::uint32_t snapshot_least = 0;
+  std::uint32_t snapshot_min = 0;
   std::uint32_t volume_bytes = 0;  // the limit for all files together; 0: unlimited
   /// If not 0, this setting replaces volume_bytes. The manual recommends a disk size for the run's
-  /// largest state and longest write so far. The limit is this share of that size. snapshot_least
+  /// largest state and longest write so far. The limit is this share of that size. snapshot_min
   /// must be set too.
   Share planned{};
   SpaceLimit limit = SpaceLimit::volume;
@@ -163,9 +163,9 @@ struct DiskSpec {
     visit("sync", self.sync);
     visit("segment_bytes", self.segment_bytes);
     visit("snapshot_after", self.snapshot_after);
-    visit("snapshot_piece", self.snapshot_piece);
+    visit("snapshot_piece", self.snapshot_chunk);
     visit("first_segment_bytes", self.first_segment_bytes);
-    visit("snapshot_least", self.snapshot_least);
+    visit("snapshot_least", self.snapshot_min);
     visit("volume_bytes", self.volume_bytes);
     visit("planned", self.planned);
     visit("limit", self.limit);

@@ -185,9 +185,9 @@ void Parser::parse_disk() {
   parse_settings<DiskSpec>(disk);
   if (disk.segment_bytes < 4096) {
     fail("segment_bytes must be at least 4096");
-  } else if (disk.snapshot_least != 0 && disk.snapshot_least < 65536) {
+  } else if (disk.snapshot_min != 0 && disk.snapshot_min < 65536) {
     fail("snapshot_least must be 0, or at least 65536");
-  } else if (disk.planned > Share{} && (disk.snapshot_least == 0 || disk.volume_bytes > 0)) {
+  } else if (disk.planned > Share{} && (disk.snapshot_min == 0 || disk.volume_bytes > 0)) {
     fail(
         "the disk setting 'planned' needs 'snapshot_least' too, and can't be combined with "
         "'volume_bytes'");

@@ -26,21 +26,21 @@ bool begins_backup(const Command& command) {
   return step && step->number == 0;
 }
 
-std::optional<BackupPiece> backup_piece_of(ByteView reply) {
-  BackupPiece piece;
+std::optional<BackupChunk> backup_chunk_of(ByteView reply) {
+  BackupChunk chunk;
   bool is_whole = true;
   auto read = [&](const char* /*name*/, std::uint64_t& field) {
     const std::optional<std::uint64_t> number = read_varint(reply);
     is_whole = is_whole && number.has_value();
     field = number.value_or(0);
   };
-  BackupMoment::fields(piece.moment, read);
+  BackupMoment::fields(chunk.moment, read);
   if (!is_whole || reply.empty()) {
     return std::nullopt;
   }
-  piece.is_last = reply.front() != 0;
-  piece.entries = reply.substr(1);
-  return piece;
+  chunk.is_last = reply.front() != 0;
+  chunk.entries = reply.substr(1);
+  return chunk;
 }
 
 }  // namespace kv

@@ -1,11 +1,11 @@
-// Verb::backup: freezes a store, and hands out the frozen copy piece by piece.
+// Verb::backup: freezes a store, and hands out the frozen copy chunk by chunk.
 //
 // Each step is a read. So the protocol gives it what it gives every read: the first step freezes a
 // state with all writes that were acknowledged before it. Only the replica that is asked executes
 // it. A store that was replaced meanwhile, by a restart or by a peer's snapshot, does not know the
 // backup, and says so.
 //
-// The pieces have the ends of items in UTC, also if the store's time is ahead of that.
+// The chunks have the ends of items in UTC, also if the store's time is ahead of that.
 //
 // A store serves one backup at a time. Deterministic: its time comes from the commands' stamps.
 #pragma once
@@ -22,14 +22,14 @@ namespace kv {
 
 class Store;
 
-/// A backup that has taken no new piece for so long gives way to a new one …
+/// A backup that has taken no new chunk for so long gives way to a new one …
 inline constexpr std::uint64_t backup_yields_after_ms = 5'000;
 /// … and after so long, the next read that is no plain GET drops it.
 inline constexpr std::uint64_t backup_idle_ms_max = 30'000;
 
 struct BackupStep {
   std::uint64_t id = 0;  // not 0. Draw a new one for each step 0, also for a retry
-  /// 0 freezes the store. Then 1, 2, 3 … take the pieces; the latest may be repeated.
+  /// 0 freezes the store. Then 1, 2, 3 … take the chunks; the latest may be repeated.
   std::uint64_t number = 0;
 
   static void fields(auto& self, auto& visit) {
@@ -55,10 +55,10 @@ struct BackupMoment {
 };
 
 /// The value of an ok reply. `unavailable` may pass; `not_found` means that the copy is gone.
-struct BackupPiece {
+struct BackupChunk {
   BackupMoment moment;
   bool is_last = false;
-  ByteView entries;  // see snapshot_piece.h; it may be empty
+  ByteView entries;  // see snapshot_chunk.h; it may be empty
 };
 
 Command command_of(const BackupStep& step);
@@ -66,14 +66,14 @@ Command command_of(const BackupStep& step);
 std::optional<BackupStep> backup_step_of(const Command& command);
 /// Whether it is a step 0.
 bool begins_backup(const Command& command);
-/// Its entries are a view of `reply`. Nothing if that is no piece.
-std::optional<BackupPiece> backup_piece_of(ByteView reply);
+/// Its entries are a view of `reply`. Nothing if that is no chunk.
+std::optional<BackupChunk> backup_chunk_of(ByteView reply);
 
 /// A part of a Store, which passes itself.
 class BackupSource {
  public:
   /// The store's snapshot that it uses. The replica's own use the others.
-  static constexpr std::size_t place = 2;
+  static constexpr std::size_t snapshot_handle = 2;
 
   /// `command` must be a step.
   Reply serve(Store& store, const Command& command);
@@ -81,7 +81,7 @@ class BackupSource {
 
  private:
   Reply begin(Store& store, std::uint64_t id, StoreTime time);
-  Reply latest_piece() const;
+  Reply latest_chunk() const;
   bool is_idle_for(std::uint64_t span_ms, std::uint64_t now_ms) const;
 
   BackupStep latest_;  // its ID is 0 while there is no backup

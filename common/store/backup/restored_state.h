@@ -22,18 +22,18 @@ namespace kv {
 /// The revision of every key until its first change, also of absent keys. It is above `above`.
 Revision restored_revision(const BackupMoment& moment, Revision above);
 
-using OnPiece = std::function<void(ByteView)>;
+using OnChunk = std::function<void(ByteView)>;
 
 struct RestoredState {
   std::vector<NodeId> founders;  // sorted
   FeatureLevel feature_level = first_feature_level;
   Revision revision = oldest_revision;  // see restored_revision()
   std::uint64_t entries = 0;
-  /// Passes on the backup's pieces, which must be valid.
-  std::function<void(const OnPiece&)> read_backup;
+  /// Passes on the backup's chunks, which must be valid.
+  std::function<void(const OnChunk&)> read_backup;
 
-  /// Passes on the pieces for Store::restore_piece(). It holds one at a time.
-  void write_store(const OnPiece& on_piece) const;
+  /// Passes on the chunks for Store::restore_chunk(). It holds one at a time.
+  void write_store(const OnChunk& on_chunk) const;
 };
 
 }  // namespace kv

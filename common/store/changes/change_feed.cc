@@ -304,12 +304,12 @@ void ChangeFeed::find_entries_of_name() {
 }
 
 ChangeFeed::Entry& ChangeFeed::entry_of(const Topic& topic) {
-  const auto [place, is_new] = (topic.is_prefix ? by_prefix_ : by_name_).try_emplace(topic.name);
+  const auto [entry, is_new] = (topic.is_prefix ? by_prefix_ : by_name_).try_emplace(topic.name);
   notice_topics_ += is_new && topic.name.starts_with(notice_topics) ? 1 : 0;
   if (is_new && topic.is_prefix) {
     ++lengths_[topic.name.size()];
   }
-  return place->second;
+  return entry->second;
 }
 
 void ChangeFeed::erase_if_unused(const Topic& topic) {
@@ -414,14 +414,14 @@ ChangeFeed::Reader::Outcome ChangeFeed::Reader::seek(const Position& position) {
   const Found found = feed_.why_suspended_                ? Found::suspended
                       : is_skipped                        ? Found::skipped
                       : position.revision > feed_.newest_ ? Found::later
-                      : place_after(position)             ? Found::more
+                      : seek_after(position)              ? Found::more
                                                           : Found::gap;
   sleeps_ = found != Found::more;
   return {found, feed_.newest_, feed_.order_, feed_.why_suspended_.value_or("")};
 }
 
 /// False if changes after the position may be lost.
-bool ChangeFeed::Reader::place_after(const Position& position) {
+bool ChangeFeed::Reader::seek_after(const Position& position) {
   const Remembered* const topic = remembered_ ? &**remembered_ : nullptr;
   if (topic != nullptr && topic->bookmark == position &&
       topic->bookmark_batch >= topic->backlog.complete_from) {

@@ -235,7 +235,7 @@ class ChangeFeed::Reader {
   friend class ChangeFeed;
 
   // The feed's lock guards these functions, and the members that change.
-  bool place_after(const Position& position) QUINTET_REQUIRES(feed_.mutex_);
+  bool seek_after(const Position& position) QUINTET_REQUIRES(feed_.mutex_);
   std::shared_ptr<const ChangeRun> next_run(Outcome& outcome) QUINTET_REQUIRES(feed_.mutex_);
   const KeptRun* next_in_backlog() QUINTET_REQUIRES(feed_.mutex_);
   void move_to(std::uint64_t batch);

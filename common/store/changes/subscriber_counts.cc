@@ -8,7 +8,7 @@ namespace kv {
 
 // --- the front door ------------------------------------------------------------------------------
 
-bool SubscriberCounts::has_room(std::size_t bytes) const {
+bool SubscriberCounts::has_budget_for(std::size_t bytes) const {
   const MutexLock lock{mutex_};
   return own_bytes_ + bytes <= own_bytes_max;
 }
@@ -39,27 +39,27 @@ void SubscriberCounts::count_own(Subscription kind, ByteView name, std::uint32_t
 
 void SubscriberCounts::count_version(bool is_pattern, ByteView name, std::uint32_t more,
                                      std::uint32_t fewer) {
-  const auto [place, is_new] = own_.try_emplace({is_pattern, Bytes{name}});
+  const auto [entry, is_new] = own_.try_emplace({is_pattern, Bytes{name}});
   own_bytes_ += is_new ? name.size() + name_overhead_bytes : 0;
-  Own& own = place->second;
+  Own& own = entry->second;
   check(own.count >= fewer);
   by_version_.erase(own.version);
   zeros_.erase(own.version);
   own = {.count = own.count - fewer + more, .version = ++version_};
-  by_version_.emplace_hint(by_version_.end(), version_, place);
+  by_version_.emplace_hint(by_version_.end(), version_, entry);
   if (own.count == 0) {
-    zeros_.emplace_hint(zeros_.end(), version_, place);
+    zeros_.emplace_hint(zeros_.end(), version_, entry);
   }
 }
 
 void SubscriberCounts::count_total(bool is_pattern, ByteView name, std::size_t more,
                                    std::size_t fewer) {
   Totals& totals = is_pattern ? patterns_ : channels_;
-  const auto place = totals.try_emplace(Bytes{name}).first;
-  check(place->second >= fewer);
-  place->second = place->second - fewer + more;
-  if (place->second == 0) {
-    totals.erase(place);
+  const auto entry = totals.try_emplace(Bytes{name}).first;
+  check(entry->second >= fewer);
+  entry->second = entry->second - fewer + more;
+  if (entry->second == 0) {
+    totals.erase(entry);
   }
   if (is_pattern) {
     pattern_copy_.reset();
@@ -68,8 +68,8 @@ void SubscriberCounts::count_total(bool is_pattern, ByteView name, std::size_t m
 
 std::size_t SubscriberCounts::subscribers(ByteView channel) const {
   const MutexLock lock{mutex_};
-  const auto place = channels_.find(channel);
-  return place == channels_.end() ? 0 : place->second;
+  const auto entry = channels_.find(channel);
+  return entry == channels_.end() ? 0 : entry->second;
 }
 
 std::vector<Bytes> SubscriberCounts::names(Subscription kind) const {
@@ -128,9 +128,9 @@ void SubscriberCounts::set_known(std::uint64_t version) {
 void SubscriberCounts::forget_zeros(std::uint64_t version) {
   const MutexLock lock{mutex_};
   for (; !zeros_.empty() && zeros_.begin()->first <= version; zeros_.erase(zeros_.begin())) {
-    const auto [zero_version, place] = *zeros_.begin();
-    own_bytes_ -= place->first.second.size() + name_overhead_bytes;
-    own_.erase(place);
+    const auto [zero_version, entry] = *zeros_.begin();
+    own_bytes_ -= entry->first.second.size() + name_overhead_bytes;
+    own_.erase(entry);
     by_version_.erase(zero_version);
   }
 }

@@ -56,7 +56,7 @@ class SubscriberCounts {
   // --- for the front door ---
 
   /// Whether own_bytes_max allows so many more.
-  bool has_room(std::size_t bytes) const;
+  bool has_budget_for(std::size_t bytes) const;
   void add(Subscription kind, ByteView name);
   /// check() that it was added.
   void remove(Subscription kind, ByteView name);

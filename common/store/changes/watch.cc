@@ -54,7 +54,7 @@ std::optional<WatchReply> Watch::poll(bool may_wait) {
     return failed_watch(Status::bad_request,
                         std::string{refusal().value_or("this kind of server has no watches")});
   }
-  if (!is_placed_ && !reading_) {
+  if (!is_positioned_ && !reading_) {
     if (std::optional<WatchReply> failure = seek()) {
       return failure;
     }
@@ -65,7 +65,7 @@ std::optional<WatchReply> Watch::poll(bool may_wait) {
       return failure;
     }
   }
-  return is_placed_ ? collect(may_wait) : std::nullopt;
+  return is_positioned_ ? collect(may_wait) : std::nullopt;
 }
 
 /// If the history lacks the position, the watch reads the store. Its reader moves to the end of the
@@ -86,10 +86,10 @@ std::optional<WatchReply> Watch::seek() {
   if (request_.is_prefix && is_behind_) {
     return fall_behind();
   }
-  is_placed_ = found == Found::more;
+  is_positioned_ = found == Found::more;
   newest_at_seek_ = newest;
   open_revision_ = 0;
-  if (!is_placed_) {
+  if (!is_positioned_) {
     const Bytes key = item_key(request_.database, request_.key);
     Command view{.verb = Verb::view};
     append_program(view.value, {.attempt = {.stays = true},
@@ -119,7 +119,7 @@ std::optional<WatchReply> Watch::judge(const Reply& reply) {
   }
   // Without an order of all keys, the key's next change can have a lower revision than the store.
   request_.after = is_ordered_ && (is_behind_ || !request_.after) ? of_store : after;
-  is_placed_ = true;
+  is_positioned_ = true;
   return std::nullopt;
 }
 
@@ -151,7 +151,7 @@ std::optional<WatchReply> Watch::collect(bool may_wait) {
     return WatchReply{.position = position, .changes = std::move(changes_)};
   }
   if (!is_at_end) {
-    is_placed_ = has_more;
+    is_positioned_ = has_more;
     wake_();
   }
   return std::nullopt;

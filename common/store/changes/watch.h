@@ -91,7 +91,7 @@ class Watch {
   const std::function<void()> wake_;
   std::optional<ChangeFeed::Reader> reader_;
   std::shared_ptr<AwaitedReply> reading_;  // of the store's revisions
-  bool is_placed_ = false;                 // the reader shows all changes after request_.after
+  bool is_positioned_ = false;             // the reader shows all changes after request_.after
   bool is_behind_ = false;                 // request_.after is before the history
   bool is_ordered_ = true;                 // see ChangeOrder
   Revision newest_at_seek_ = 0;

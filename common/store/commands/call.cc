@@ -212,7 +212,7 @@ void run(const CommandInfo& command, Call& call) {
   call.items.unpin();
 }
 
-std::array<int, 3> key_places(Keys keys) {
+std::array<int, 3> key_positions(Keys keys) {
   switch (keys) {
     case Keys::one:
     case Keys::a_string:

@@ -36,7 +36,7 @@ class GivenOptions {
  public:
   static constexpr std::size_t declared_max = 8;
 
-  /// Reads the words from `first` on. Returns the place of the first one that is not `declared`
+  /// Reads the words from `first` on. Returns the index of the first one that is not `declared`
   /// or lacks its value, or else the number of words.
   std::size_t read(const std::vector<ByteView>& words, std::size_t first,
                    std::span<const Option> declared);
@@ -160,7 +160,7 @@ bool takes(const CommandInfo& command, std::size_t words);
 /// Runs the command, or answers with the error.
 void run(const CommandInfo& command, Call& call);
 /// The first word that is a key, the last one (-1: the last of all), and the step between them.
-std::array<int, 3> key_places(Keys keys);
+std::array<int, 3> key_positions(Keys keys);
 
 std::string wrong_count_error(std::string_view command);
 /// In lower case, as in CommandInfo.

@@ -278,7 +278,7 @@ bool run_guarded(Workspace& items, Program& program, Budget& budget, Bytes& answ
 Reply run_scan(const Command& command, Items& items, const Basis& basis, std::uint64_t& work) {
   Scan scan = scan_of(command).value_or(Scan{});
   scan.now_ms = scan.which == Scan::Which::due ? basis.now_ms : scan.now_ms;
-  scan.keys_most = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+  scan.keys_max = std::min<std::uint64_t>(scan.keys_max, scan_keys_max);
   Budget budget{basis.feature_level};
   Listing listing;
   items.list(scan, budget, listing);

@@ -33,7 +33,7 @@ class Executor {
   using Edits = commands::Workspace::Edits;
 
   explicit Executor(Items& items, Edits edits = Edits::copied)
-      : items_(items), workspace_(items, {}, commands::Workspace::Place::store, edits) {}
+      : items_(items), workspace_(items, {}, commands::Workspace::Location::store, edits) {}
 
   /// A store passes these if its requests take effect as they end. Their basis must have the time.
   struct Shortcuts {

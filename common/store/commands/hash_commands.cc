@@ -107,7 +107,7 @@ std::optional<std::int64_t> set_fields(Call& call) {
   Hash hash = hash_at(call, call.size() / 2 - 1);
   const auto pairs = std::span{call.words}.subspan(2);
   foresee_writes(call.items, {pairs, 2}, [pairs](std::size_t number) {
-    return Hash::least_bytes_of(pairs[2 * number], pairs[2 * number + 1]);
+    return Hash::bytes_min_of(pairs[2 * number], pairs[2 * number + 1]);
   });
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); i += 2) {

@@ -191,7 +191,7 @@ void scan(Call& call) {
   const FeatureLevel level = call.items.basis().feature_level;
   const bool chooses_count = !call.options.has("count") && level >= fourth_feature_level;
   Scan wanted{.from = request->cursor,
-              .keys_most = chooses_count ? keys_without_count : request->count,
+              .keys_max = chooses_count ? keys_without_count : request->count,
               .limits_values = chooses_count && level >= fifth_feature_level};
   const std::optional<ByteView> type = call.options["type"];
   for (std::size_t kind = 0; type && kind < item_kind_names.size(); ++kind) {
@@ -210,7 +210,7 @@ void scan(Call& call) {
 }
 
 void keys(Call& call) {
-  const ScanPage page = call.items.list({.keys_most = Scan::every_key, .pattern = Bytes{call[1]}});
+  const ScanPage page = call.items.list({.keys_max = Scan::every_key, .pattern = Bytes{call[1]}});
   call.out.array(page.keys.size());
   for (const ByteView key : page.keys) {
     call.answer(key);
@@ -221,25 +221,25 @@ void dbsize(Call& call) {
   call.out.integer(static_cast<std::int64_t>(call.items.size()));
 }
 
-/// One of the keys that follow a random place. Every key is possible, but some are more likely.
+/// One of the keys that follow a random position. Every key is possible, but some are more likely.
 ///
-/// Only a part of the places is used, and its size depends on the number of shards. So each search
-/// that finds nothing halves the range, and the last one begins at 0.
+/// Only a part of the positions is used, and its size depends on the number of shards. So each
+/// search that finds nothing halves the range, and the last one begins at 0.
 void randomkey(Call& call) {
   constexpr std::uint64_t choice = 16;
-  std::uint64_t places = std::uint64_t{1} << 52;
-  for (std::uint64_t from = call.items.random() % places;;) {
-    const ScanPage page = call.items.list({.from = from, .keys_most = choice});
+  std::uint64_t range = std::uint64_t{1} << 52;
+  for (std::uint64_t from = call.items.random() % range;;) {
+    const ScanPage page = call.items.list({.from = from, .keys_max = choice});
     if (!page.keys.empty()) {
       return call.out.bulk(page.keys[call.items.random() % page.keys.size()]);
     }
-    if (call.items.misses() || call.items.has_failed() || (page.next == 0 && places == 1)) {
+    if (call.items.misses() || call.items.has_failed() || (page.next == 0 && range == 1)) {
       return call.out.null();
     }
     if (page.next == 0) {
-      places = places > scan_place_mask ? places / 2 : 1;
+      range = range > scan_position_mask ? range / 2 : 1;
     }
-    from = page.next != 0 ? page.next : call.items.random() % places;
+    from = page.next != 0 ? page.next : call.items.random() % range;
   }
 }
 

@@ -124,7 +124,7 @@ void replay_writes(Program& program, Workspace& items) {
   const Basis basis{.now_ms = program.run_ms,
                     .feature_level = level,
                     .ahead_ms = level >= fifth_feature_level ? program.run_ahead_ms : 0};
-  Workspace run{store, basis, Workspace::Place::door};
+  Workspace run{store, basis, Workspace::Location::door};
   Budget budget{level};
   std::optional<Changes> changes = run_jobs(program.requests, run, budget);
   items.budget().count_nested(budget);

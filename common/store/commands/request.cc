@@ -99,7 +99,7 @@ void visit_resp_keys(const CommandInfo* command, const std::vector<ByteView>& wo
     visit(ByteView{});
     return;
   }
-  const auto [first, last, step] = key_places(command->keys);
+  const auto [first, last, step] = key_positions(command->keys);
   const std::size_t end =
       last < 0 ? words.size() : std::min(words.size(), static_cast<std::size_t>(last) + 1);
   Bytes buffer;

@@ -103,7 +103,7 @@ void sadd(Call& call) {
   Hash members = set_of_named_members(call);
   const auto names = std::span{call.words}.subspan(2);
   foresee_writes(call.items, {names}, [&](std::size_t number) {
-    return members.find(names[number]) ? 0 : Hash::least_bytes_of(names[number], {});
+    return members.find(names[number]) ? 0 : Hash::bytes_min_of(names[number], {});
   });
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); ++i) {
@@ -157,7 +157,7 @@ Names draw_different(Workspace& items, Hash& members, std::uint64_t count) {
     return draw_from_all(items, members, count);
   }
   budget.foresee(count, Hash::work_of_a_search() + work_of_keeping_a_name);
-  std::unordered_set<const char*> seen;  // each member has one place in its page
+  std::unordered_set<const char*> seen;  // each member has one address in its page
   Hash::Fields drawn;
   for (std::uint64_t draws = 0;
        drawn.size() < count && draws < draws_a_name_max * count && !items.has_failed(); ++draws) {

@@ -51,7 +51,7 @@ void zrank(Call& call) {
 }
 
 void zscan(Call& call) {
-  constexpr std::uint64_t page_members_least = 128;  // so a small set comes whole, as from Redis
+  constexpr std::uint64_t page_members_min = 128;  // so a small set comes whole, as from Redis
   constexpr std::uint64_t page_members_max = 4096;
   const std::optional<ScanRequest> request = read_scan_request(call, call[2]);
   if (!request) {
@@ -60,7 +60,7 @@ void zscan(Call& call) {
   SortedSet members{call.items, call[1]};
   SortedSet::Members found;
   const std::uint64_t next = members.scan(
-      request->cursor, std::clamp(request->count, page_members_least, page_members_max), found);
+      request->cursor, std::clamp(request->count, page_members_min, page_members_max), found);
   std::erase_if(found, [&](const SortedSet::Member& member) {
     return !matches_glob(request->pattern, member.name, call.items.budget());
   });
@@ -139,7 +139,7 @@ void foresee_additions(Call& call, const Additions& additions, SortedSet& member
     const auto& [name, score] = additions.members[number];
     const std::optional<double> old = members.find(name);
     const bool changes = old != score && may_score(additions.options, old, score);
-    return changes ? SortedSet::least_bytes_of(name) : 0;
+    return changes ? SortedSet::bytes_min_of(name) : 0;
   });
 }
 

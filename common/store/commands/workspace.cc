@@ -170,7 +170,7 @@ void Workspace::trim() {
   }
 }
 
-/// A database whose keys were flushed has room.
+/// A database whose keys were flushed has free memory.
 std::int64_t Workspace::growth() {
   std::int64_t bytes = 0;
   for (const auto& [entry, before] : undo_) {
@@ -275,7 +275,7 @@ Found Workspace::find(ByteView key) {
     found = {own->content.stored(), own->content.revision};
   } else if (flushed_ == 0 || !is_flushed(key, flushed_)) {
     found = items_.find(key);
-  } else if (place_ == Place::store) {
+  } else if (location_ == Location::store) {
     const Found before = items_.find(key);
     const Revision of_flush = is_flushed(key, flushed_before_) ? revision_ : revision();
     found.revision = before.stored ? of_flush : before.revision;
@@ -466,7 +466,7 @@ void Workspace::edit_with_marks(ByteView key, const Item& item, const Splice& sp
 
 /// Without other entries, the value lies in the store. That does not change before the commit.
 bool Workspace::defers_edit_of(const Item& item) const {
-  return item.value.size() >= edited_bytes_least && item.value.size() <= value_bytes_max &&
+  return item.value.size() >= edited_bytes_min && item.value.size() <= value_bytes_max &&
          item.kind == ItemKind::string && item.pages == 0 && edits_ == Edits::deferred &&
          entries_.size() == 0;
 }
@@ -481,8 +481,8 @@ void Workspace::erase(ByteView key) {
 
 std::optional<Revision> Workspace::revision_of(ByteView key) {
   const std::optional<ByteView> name = stored_key(key);
-  if (!name ||
-      (place_ == Place::door && (is_flushed(*name, flushed_) || entries_.find(*name) != nullptr))) {
+  if (!name || (location_ == Location::door &&
+                (is_flushed(*name, flushed_) || entries_.find(*name) != nullptr))) {
     return std::nullopt;
   }
   return find(*name).revision;
@@ -518,9 +518,9 @@ Bytes Workspace::copy_of_page(ByteView content) {
     copy = std::move(spare_pages_.back());
     spare_pages_.pop_back();
   }
-  if (constexpr std::size_t room_bytes = 128; copy.capacity() < content.size() + room_bytes) {
+  if (constexpr std::size_t spare_bytes = 128; copy.capacity() < content.size() + spare_bytes) {
     copy.reserve(content.size() +
-                 room_bytes);  // it at least doubles, so a spare page soon fits all
+                 spare_bytes);  // it at least doubles, so a spare page soon fits all
   }
   copy.append(content);
   return copy;

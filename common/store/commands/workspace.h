@@ -38,7 +38,7 @@ class CommitSize;
 class Workspace {
  public:
   /// `door`: its changes will get their revisions elsewhere.
-  enum class Place : bool { store, door };
+  enum class Location : bool { store, door };
   /// `deferred`: hand_over() may pass the edit() of a long string as RequestChanges::splice. The
   /// workspace builds the new value only if something else needs it.
   enum class Edits : bool { copied, deferred };
@@ -46,9 +46,13 @@ class Workspace {
   /// Beyond it, a request's notices are only `set` or `del`, one for each key.
   static constexpr std::size_t notice_bytes_max = 64 * 1024;
 
-  Workspace(Items& items, const Basis& basis, Place place = Place::store,
+  Workspace(Items& items, const Basis& basis, Location location = Location::store,
             Edits edits = Edits::copied)
-      : items_(items), basis_(basis), place_(place), edits_(edits), revision_(basis.revision) {}
+      : items_(items),
+        basis_(basis),
+        location_(location),
+        edits_(edits),
+        revision_(basis.revision) {}
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
 
@@ -123,7 +127,7 @@ class Workspace {
   void edit(ByteView key, Item item, const Splice& splice = {});
   void edit_with_marks(ByteView key, const Item& item, const Splice& splice = {});
   void erase(ByteView key);
-  /// Nothing if it is not known yet: see Place.
+  /// Nothing if it is not known yet: see Location.
   std::optional<Revision> revision_of(ByteView key);
   /// A page of the item (Item::pages); empty if there is none.
   ByteView page(ByteView key, std::uint32_t number);
@@ -252,7 +256,7 @@ class Workspace {
 
   Items& items_;
   Basis basis_;
-  const Place place_;
+  const Location location_;
   const Edits edits_;
   PendingWrites entries_;
   DeferredEdit deferred_;

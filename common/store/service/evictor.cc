@@ -17,7 +17,7 @@ namespace {
 /// One eviction erases about this share of the limit at most.
 constexpr std::uint64_t evicted_share = 16;
 /// An eviction chooses among at least this many keys. A short page might hold only keys in use.
-constexpr std::uint64_t keys_least = 16;
+constexpr std::uint64_t keys_min = 16;
 
 /// Notes which keys are read, and how many bytes they have.
 class TouchedItems final : public Items {
@@ -50,13 +50,13 @@ class TouchedItems final : public Items {
 /// Returns the stored keys of the next page of the store, or of several short pages, each key with
 /// its length. `from` moves on, and starts again after the last page.
 Bytes sample_keys(Items& items, std::uint64_t& from) {
-  const std::uint64_t wanted = std::min(items.totals().items(), keys_least);
+  const std::uint64_t wanted = std::min(items.totals().items(), keys_min);
   Bytes keys;
   std::uint64_t found = 0;
   for (int ends = 0; ends < 2 && found < wanted; ends += from == 0 ? 1 : 0) {
     commands::Budget budget{newest_feature_level};
     Listing page;
-    items.list({.from = from, .keys_most = scan_keys_max, .database = Scan::every_database}, budget,
+    items.list({.from = from, .keys_max = scan_keys_max, .database = Scan::every_database}, budget,
                page);
     from = page.next;
     for (ByteView rest = page.keys; found < wanted && read_string(rest);) {
@@ -184,7 +184,7 @@ bool Evictor::has_memory_for(std::uint64_t bytes) const {
 /// store has no items.
 bool Evictor::evict_some() {
   std::size_t count = 0;
-  std::uint64_t from = place_;
+  std::uint64_t from = scan_position_;
   const Work evict = [&](Items& items, const Basis& basis, Changes& changes) {
     const Bytes sample = sample_keys(items, from);
     const Totals totals = items.totals();
@@ -204,7 +204,7 @@ bool Evictor::evict_some() {
     count = keys.size();
   };
   check(inner_.run_alone(evict) == Alone::done);
-  place_ = from;
+  scan_position_ = from;
   evicted_ += count;
   return count > 0;
 }

@@ -21,7 +21,7 @@ Command erasure_of(const ScanPage& due) {
 
 /// A program that lists the keys of all databases erases all expired items.
 Command erasure_of_all() {
-  const Bytes scan = command_of({.keys_most = 1, .database = Scan::every_database}).value;
+  const Bytes scan = command_of({.keys_max = 1, .database = Scan::every_database}).value;
   Command command{.verb = Verb::update};
   append_program(command.value, {.is_guarded = true, .questions = {{Question::Kind::list, scan}}});
   return command;
@@ -49,7 +49,7 @@ std::chrono::milliseconds ExpirySweeper::overdue_at(NodeId self, const MemberLis
   int replicas_before = has_leaders ? 1 : 0;
   for (const Member& member : list.members) {
     const bool is_leader = has_leaders && member.node == list.leader;
-    if (member.node < self && member.standing == MemberStanding::voter && !is_leader) {
+    if (member.node < self && member.state == MemberState::voter && !is_leader) {
       ++replicas_before;
     }
   }
@@ -63,7 +63,7 @@ void ExpirySweeper::stop() {
 
 void ExpirySweeper::ask_for_page() {
   const auto overdue = pace_.overdue_now ? pace_.overdue_now() : pace_.overdue;
-  Command scan = command_of({.keys_most = scan_keys_max,
+  Command scan = command_of({.keys_max = scan_keys_max,
                              .which = Scan::Which::due,
                              .overdue_ms = static_cast<std::uint64_t>(overdue.count())});
   if (pace_.is_watched && pace_.is_watched()) {

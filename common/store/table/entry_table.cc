@@ -88,8 +88,8 @@ void EntryTable::erase_if(unsigned space, const Choice& goes) {
 }
 
 void EntryTable::clear() {
-  for (std::size_t place = 0; place < images_.size(); ++place) {
-    end_snapshot(place);
+  for (std::size_t handle = 0; handle < snapshots_.size(); ++handle) {
+    end_snapshot(handle);
   }
   free_subtables();
   depth_ = 0;
@@ -101,8 +101,8 @@ void EntryTable::clear() {
 
 std::size_t EntryTable::memory_bytes() const {
   std::size_t saved = 0;
-  for (const Image& image : images_) {
-    saved += image.saved.size();
+  for (const Snapshot& snapshot : snapshots_) {
+    saved += snapshot.saved.size();
   }
   return subtable_bytes_ + directory_.capacity() * sizeof(void*) + saved * sizeof(Saved);
 }
@@ -135,7 +135,7 @@ void EntryTable::split(std::uint64_t address) {
   const unsigned depth = old->depth() + 1;
   auto low = std::make_unique<Subtable>(depth, subtable_bytes_);
   auto high = std::make_unique<Subtable>(depth, subtable_bytes_);
-  low->images = high->images = old->images;
+  low->snapshot_numbers = high->snapshot_numbers = old->snapshot_numbers;
   low->reserve(old->items() / 2);
   high->reserve(old->items() / 2);
   const std::uint64_t high_bit = std::uint64_t{1} << (64 - depth);
@@ -148,8 +148,8 @@ void EntryTable::split(std::uint64_t address) {
   const std::size_t first = index_of(address) & ~(2 * span - 1);
   --subtables_of_depth_[depth - 1];
   subtables_of_depth_[depth] += 2;
-  place(first, span, low.release());
-  place(first + span, span, high.release());
+  assign_range(first, span, low.release());
+  assign_range(first + span, span, high.release());
 }
 
 void EntryTable::join_if_sparse(std::uint64_t address) {
@@ -177,13 +177,13 @@ bool EntryTable::join(std::uint64_t address) {
   const std::unique_ptr<Subtable> old_low{low};
   const std::unique_ptr<Subtable> old_high{high};
   auto joined = std::make_unique<Subtable>(low->depth() - 1, subtable_bytes_);
-  joined->images = low->images;  // the same for every open snapshot
+  joined->snapshot_numbers = low->snapshot_numbers;  // the same for every open snapshot
   joined->reserve(low->items() + high->items());
   low->copy_all(*joined);
   high->copy_all(*joined);
   subtables_of_depth_[low->depth()] -= 2;
   ++subtables_of_depth_[joined->depth()];
-  place(first, 2 * span, joined.release());
+  assign_range(first, 2 * span, joined.release());
   if (subtables_of_depth_[depth_] == 0) {
     halve_directory();
   }
@@ -195,7 +195,7 @@ void EntryTable::rebuild(std::uint64_t address, const Choice& goes) {
   const std::unique_ptr<Subtable> old{&subtable_of(address)};
   save_entries(*old);
   auto kept = std::make_unique<Subtable>(old->depth(), subtable_bytes_);
-  kept->images = old->images;
+  kept->snapshot_numbers = old->snapshot_numbers;
   for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
        slot = old->occupied_from(slot + 1)) {
     if (!goes({address, *old, slot})) {
@@ -203,7 +203,7 @@ void EntryTable::rebuild(std::uint64_t address, const Choice& goes) {
     }
   }
   const std::size_t span = span_of(old->depth());
-  place(index_of(address) & ~(span - 1), span, kept.release());
+  assign_range(index_of(address) & ~(span - 1), span, kept.release());
 }
 
 void EntryTable::double_directory() {
@@ -235,7 +235,7 @@ void EntryTable::free_subtables() {
   }
 }
 
-void EntryTable::place(std::size_t first, std::size_t count, Subtable* subtable) {
+void EntryTable::assign_range(std::size_t first, std::size_t count, Subtable* subtable) {
   check(count > 0);  // otherwise the subtable would have no owner
   for (std::size_t step = 0; step < count; ++step) {
     directory_[first + step] = subtable;

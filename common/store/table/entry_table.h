@@ -137,25 +137,25 @@ class EntryTable {
   /// All that it has allocated, for open snapshots too.
   std::size_t memory_bytes() const;
 
-  // Store describes these. The first piece begins with `head`.
-  void begin_snapshot(std::size_t place, Bytes head);
-  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place);
-  void end_snapshot(std::size_t place);
-  bool snapshot_open(std::size_t place) const;
+  // Store describes these. The first chunk begins with `head`.
+  void begin_snapshot(std::size_t handle, Bytes head);
+  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t handle);
+  void end_snapshot(std::size_t handle);
+  bool snapshot_open(std::size_t handle) const;
 
  private:
   static constexpr unsigned space_bits = 5;  // of an address
   static constexpr unsigned depth_max = space_bits + 24;
-  static constexpr std::size_t subtables_passed_max = 256;  // for one piece of a snapshot
+  static constexpr std::size_t subtables_passed_max = 256;  // for one chunk of a snapshot
 
   /// Old versions of entries, which a snapshot has yet to write.
   struct Saved {
     std::unique_ptr<Subtable> subtable;
     bool is_sealed = false;  // it takes no more entries
   };
-  struct Image {
+  struct Snapshot {
     bool open = false;
-    std::uint64_t number = 0;  // rises with each snapshot in this place
+    std::uint64_t number = 0;  // rises with each snapshot that uses this handle
     std::uint64_t cursor = 0;  // items with lower addresses are in `saved` or were written
     std::deque<Saved> saved;
     Bytes head;  // until it is written
@@ -194,7 +194,7 @@ class EntryTable {
   void double_directory();
   void halve_directory();
   void free_subtables();
-  void place(std::size_t first, std::size_t count, Subtable* subtable);
+  void assign_range(std::size_t first, std::size_t count, Subtable* subtable);
 
   std::uint64_t hash_seed_;
   std::size_t subtable_bytes_ = 0;    // allocated by all subtables
@@ -202,7 +202,7 @@ class EntryTable {
   std::vector<Subtable*> directory_;  // owned; a subtable has span_of(depth()) entries
   std::array<std::size_t, depth_max + 1> subtables_of_depth_{};
   bool any_snapshot_open_ = false;
-  std::array<Image, snapshots_open_max> images_;
+  std::array<Snapshot, snapshots_open_max> snapshots_;
 };
 
 }  // namespace kv

@@ -1,4 +1,4 @@
-// The table's snapshots. backup/snapshot_piece.h has the format of their pieces.
+// The table's snapshots. backup/snapshot_chunk.h has the format of their chunks.
 //
 // A snapshot walks through the live subtables, and writes each entry that lacks its mark. An entry
 // gets the mark when the snapshot writes it, when its old version is saved, or when its key is new.
@@ -14,17 +14,17 @@
 namespace kv {
 namespace {
 
-/// Fills one piece of the snapshot in `place`.
-struct PieceWriter {
+/// Fills one chunk of the snapshot with this `handle`.
+struct ChunkWriter {
   Bytes& out;
   std::size_t bytes_max;
-  std::size_t place;
+  std::size_t handle;
   Revision revision = oldest_revision;  // of the last entry
 
-  /// Writes and marks the unmarked entries. False if the piece is full before their end.
+  /// Writes and marks the unmarked entries. False if the chunk is full before their end.
   bool write(Subtable& subtable) {
-    for (Subtable::Slot slot = subtable.unmarked_from(0, place); slot != Subtable::nowhere;
-         slot = subtable.unmarked_from(slot + 1, place)) {
+    for (Subtable::Slot slot = subtable.unmarked_from(0, handle); slot != Subtable::nowhere;
+         slot = subtable.unmarked_from(slot + 1, handle)) {
       const ByteView key = subtable.key_at(slot);
       const ByteView value = subtable.value_at(slot);
       if (!out.empty() &&
@@ -37,60 +37,61 @@ struct PieceWriter {
       }
       write_string(out, key);
       write_string(out, value);
-      subtable.mark(slot, place);
+      subtable.mark(slot, handle);
     }
     return true;
   }
 };
 
-std::size_t valid_place(std::size_t place) {
-  check_argument(place < snapshots_open_max, "a snapshot's place must be below snapshots_open_max");
-  return place;
+std::size_t valid_handle(std::size_t handle) {
+  check_argument(handle < snapshots_open_max,
+                 "a snapshot's handle must be below snapshots_open_max");
+  return handle;
 }
 
 }  // namespace
 
-bool EntryTable::snapshot_open(std::size_t place) const {
-  return images_[valid_place(place)].open;
+bool EntryTable::snapshot_open(std::size_t handle) const {
+  return snapshots_[valid_handle(handle)].open;
 }
 
-void EntryTable::begin_snapshot(std::size_t place, Bytes head) {
-  Image& image = images_[valid_place(place)];
-  image = {.open = true, .number = image.number + 1, .saved = {}, .head = std::move(head)};
+void EntryTable::begin_snapshot(std::size_t handle, Bytes head) {
+  Snapshot& snapshot = snapshots_[valid_handle(handle)];
+  snapshot = {.open = true, .number = snapshot.number + 1, .saved = {}, .head = std::move(head)};
   any_snapshot_open_ = true;
 }
 
-void EntryTable::end_snapshot(std::size_t place) {
-  Image& image = images_[valid_place(place)];
-  image.saved.clear();
-  image.open = false;
-  any_snapshot_open_ = std::ranges::any_of(images_, &Image::open);
+void EntryTable::end_snapshot(std::size_t handle) {
+  Snapshot& snapshot = snapshots_[valid_handle(handle)];
+  snapshot.saved.clear();
+  snapshot.open = false;
+  any_snapshot_open_ = std::ranges::any_of(snapshots_, &Snapshot::open);
 }
 
-bool EntryTable::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place) {
-  Image& image = images_[valid_place(place)];
+bool EntryTable::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t handle) {
+  Snapshot& snapshot = snapshots_[valid_handle(handle)];
   out.clear();
-  if (!image.open) {
+  if (!snapshot.open) {
     return false;
   }
-  out += std::exchange(image.head, {});
-  PieceWriter writer{.out = out, .bytes_max = bytes_max, .place = place};
-  for (; !image.saved.empty(); image.saved.pop_front()) {
-    image.saved.front().is_sealed = true;  // more entries would delay freeing the written ones
-    if (!writer.write(*image.saved.front().subtable)) {
+  out += std::exchange(snapshot.head, {});
+  ChunkWriter writer{.out = out, .bytes_max = bytes_max, .handle = handle};
+  for (; !snapshot.saved.empty(); snapshot.saved.pop_front()) {
+    snapshot.saved.front().is_sealed = true;  // more entries would delay freeing the written ones
+    if (!writer.write(*snapshot.saved.front().subtable)) {
       return true;
     }
   }
   for (std::size_t passed = 0; passed < subtables_passed_max; ++passed) {
-    Subtable& subtable = subtable_of(image.cursor);
+    Subtable& subtable = subtable_of(snapshot.cursor);
     drop_stale_marks(subtable);
     if (!writer.write(subtable)) {
       return true;
     }
     // The next subtable begins where this one's addresses end. After the last one, this is 0 again.
-    image.cursor = (image.cursor | UINT64_MAX >> subtable.depth()) + 1;
-    if (image.cursor == 0) {
-      end_snapshot(place);
+    snapshot.cursor = (snapshot.cursor | UINT64_MAX >> subtable.depth()) + 1;
+    if (snapshot.cursor == 0) {
+      end_snapshot(handle);
       return !out.empty();
     }
   }
@@ -100,53 +101,54 @@ bool EntryTable::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::siz
 /// Call it before an entry is overwritten or erased.
 void EntryTable::save_entry(Subtable& subtable, Subtable::Slot slot) {
   drop_stale_marks(subtable);
-  for (std::size_t place = 0; place < images_.size(); ++place) {
-    if (!images_[place].open || subtable.is_marked(slot, place)) {
+  for (std::size_t handle = 0; handle < snapshots_.size(); ++handle) {
+    if (!snapshots_[handle].open || subtable.is_marked(slot, handle)) {
       continue;
     }
-    std::deque<Saved>& saved = images_[place].saved;
+    std::deque<Saved>& saved = snapshots_[handle].saved;
     if (saved.empty() || saved.back().is_sealed || saved.back().subtable->overfull()) {
       saved.push_back({.subtable = std::make_unique<Subtable>(0U, subtable_bytes_)});
     }
     subtable.copy_entry(slot, *saved.back().subtable);
-    subtable.mark(slot, place);
+    subtable.mark(slot, handle);
   }
 }
 
 /// As save_entry() for each entry, but faster. A flush calls it before it frees the subtable.
 void EntryTable::save_entries(Subtable& subtable) {
   drop_stale_marks(subtable);
-  for (std::size_t place = 0; place < images_.size(); ++place) {
-    if (!images_[place].open || subtable.unmarked_from(0, place) == Subtable::nowhere) {
+  for (std::size_t handle = 0; handle < snapshots_.size(); ++handle) {
+    if (!snapshots_[handle].open || subtable.unmarked_from(0, handle) == Subtable::nowhere) {
       continue;
     }
     auto copy = std::make_unique<Subtable>(0U, subtable_bytes_);
     copy->reserve(subtable.items());
-    for (Subtable::Slot slot = subtable.unmarked_from(0, place); slot != Subtable::nowhere;
-         slot = subtable.unmarked_from(slot + 1, place)) {
+    for (Subtable::Slot slot = subtable.unmarked_from(0, handle); slot != Subtable::nowhere;
+         slot = subtable.unmarked_from(slot + 1, handle)) {
       subtable.copy_entry(slot, *copy);
-      subtable.mark(slot, place);
+      subtable.mark(slot, handle);
     }
-    images_[place].saved.push_back({.subtable = std::move(copy)});
+    snapshots_[handle].saved.push_back({.subtable = std::move(copy)});
   }
 }
 
-/// Call it after an entry is inserted. The marks of closed places are stale, and do no harm.
+/// Call it after an entry is inserted. The marks of closed snapshots are stale, and do no harm.
 void EntryTable::mark_new_entry(Subtable& subtable, const HashedKey& key) {
   drop_stale_marks(subtable);
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
-  for (std::size_t place = 0; place < images_.size(); ++place) {
-    subtable.mark(slot, place);
+  for (std::size_t handle = 0; handle < snapshots_.size(); ++handle) {
+    subtable.mark(slot, handle);
   }
 }
 
 /// Call it before marks are used. It removes those of earlier snapshots, so that a snapshot can
 /// begin and end without visiting every subtable.
 void EntryTable::drop_stale_marks(Subtable& subtable) const {
-  for (std::size_t place = 0; place < images_.size(); ++place) {
-    if (const Image& image = images_[place]; image.open && subtable.images[place] != image.number) {
-      subtable.clear_marks(place);
-      subtable.images[place] = image.number;
+  for (std::size_t handle = 0; handle < snapshots_.size(); ++handle) {
+    if (const Snapshot& snapshot = snapshots_[handle];
+        snapshot.open && subtable.snapshot_numbers[handle] != snapshot.number) {
+      subtable.clear_marks(handle);
+      subtable.snapshot_numbers[handle] = snapshot.number;
     }
   }
 }

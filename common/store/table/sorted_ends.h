@@ -24,7 +24,7 @@ class SortedEnds {
     auto operator<=>(const End&) const = default;
   };
 
-  /// About, with the free room of its run.
+  /// About, with the spare capacity of its run.
   static constexpr std::size_t bytes_of_an_end = 16;
 
   /// All ends have the same space. Equal ones count separately, since hashes can collide.
@@ -71,7 +71,7 @@ class SortedEnds {
   End first_of(Eras::const_iterator era) const {
     return era == eras_.end() ? End{} : unpack(era->first, era->second.begin()->second.front());
   }
-  static void split_if_long(Runs& runs, Runs::iterator place);
+  static void split_if_long(Runs& runs, Runs::iterator position);
 
   Eras eras_;  // no era and no run is empty
   unsigned space_ = 0;

@@ -117,7 +117,7 @@ struct Subtable::Outside {
 
   /// A long value can get a longer head without moving.
   static std::uint8_t gap_for(std::size_t size) {
-    return size >= edited_bytes_least ? std::uint8_t{head_bytes_max} : 0;
+    return size >= edited_bytes_min ? std::uint8_t{head_bytes_max} : 0;
   }
 
   char* begin() { return reinterpret_cast<char*>(this + 1) + gap; }
@@ -205,16 +205,16 @@ const char* Subtable::likely_entry(Tag tag) const {
   }
   const Group& group = groups_[home_of(tag)];
   const unsigned hits = lanes_with(group.tags, tag);
-  return hits != 0 ? at(group.places[first_lane(hits)]) : nullptr;
+  return hits != 0 ? at(group.locations[first_lane(hits)]) : nullptr;
 }
 
-/// Whether the entry at `place` has this key.
-[[gnu::always_inline]] inline bool Subtable::is_of(std::uint32_t place, ByteView key) const {
-  const char* const entry = at(place);
+/// Whether the entry at `location` has this key.
+[[gnu::always_inline]] inline bool Subtable::is_of(std::uint32_t location, ByteView key) const {
+  const char* const entry = at(location);
   if (static_cast<std::uint8_t>(*entry) == key.size()) [[likely]] {
     return equal_bytes(entry + 1, key.data(), key.size()) && *entry != 0;
   }
-  return *entry == 0 && Entry{at(place)}.key() == key;
+  return *entry == 0 && Entry{at(location)}.key() == key;
 }
 
 /// Nearly always it is in its home group, as the first entry with its tag.
@@ -226,7 +226,7 @@ Subtable::Slot Subtable::find(Tag tag, ByteView key) const {
   const Group& group = groups_[home];
   if (const unsigned hits = lanes_with(group.tags, tag); hits != 0) [[likely]] {
     const std::size_t lane = first_lane(hits);
-    if (is_of(group.places[lane], key)) [[likely]] {
+    if (is_of(group.locations[lane], key)) [[likely]] {
       return static_cast<Slot>(home * group_slots + lane);
     }
   }
@@ -235,7 +235,7 @@ Subtable::Slot Subtable::find(Tag tag, ByteView key) const {
 
 [[gnu::noinline]] Subtable::Slot Subtable::find_further(Tag tag, ByteView key) const {
   return search(tag, [this, key](Slot slot) {
-    return is_of(groups_[slot / group_slots].places[slot % group_slots], key);
+    return is_of(groups_[slot / group_slots].locations[slot % group_slots], key);
   });
 }
 
@@ -279,8 +279,8 @@ void Subtable::insert(Tag tag, ByteView key, ByteView value, Revision revision) 
   check(tag >= first_tag);
   reserve(1);
   const std::size_t head = stored_key_bytes(key.size());
-  const std::uint32_t place = append(head + stored_bytes(value.size()));
-  char* entry = at(place);
+  const std::uint32_t location = append(head + stored_bytes(value.size()));
+  char* entry = at(location);
   if (key.size() <= UINT8_MAX) [[likely]] {
     *entry = static_cast<char>(key.size());
   } else {
@@ -291,7 +291,7 @@ void Subtable::insert(Tag tag, ByteView key, ByteView value, Revision revision) 
   copy_bytes(entry + head - sizeof revision - key.size(), key);
   std::memcpy(entry + head - sizeof revision, &revision, sizeof revision);
   write_value(entry + head, value);
-  occupy(tag, place);
+  occupy(tag, location);
 }
 
 /// Most new values are as long as the old one.
@@ -327,11 +327,12 @@ void Subtable::overwrite(Slot slot, ByteView value, Revision revision) {
     live_bytes_ -= now - then;
   } else {
     Group& group = groups_[slot / group_slots];
-    const std::uint32_t place = append(head + then);
-    std::memcpy(at(place), entry.begin, head);
-    write_value(at(place) + head, value);
+    const std::uint32_t location = append(head + then);
+    std::memcpy(at(location), entry.begin, head);
+    write_value(at(location) + head, value);
     drop_entry(entry);
-    group.places[slot % group_slots] = place | (group.places[slot % group_slots] & all_marks);
+    group.locations[slot % group_slots] =
+        location | (group.locations[slot % group_slots] & all_marks);
   }
   compact_if_sparse();
 }
@@ -342,7 +343,7 @@ void Subtable::edit(Slot slot, const Edit& change, Revision revision) {
   Outside* const old = entry.outside();
   const std::size_t body_bytes = splice.new_size(kept);
   const std::size_t size = head.size() + body_bytes;
-  check(old != nullptr && body_bytes >= edited_bytes_least && size <= entry_bytes_max);
+  check(old != nullptr && body_bytes >= edited_bytes_min && size <= entry_bytes_max);
   const std::size_t before_body = std::size_t{old->gap} + old->bytes - kept.size();
   Outside* outside = old;
   if (old->sharers == 1 && head.size() <= before_body &&
@@ -398,15 +399,15 @@ Subtable::Slot Subtable::occupied_from(Slot slot) const {
 void Subtable::copy_entry(Slot slot, Subtable& other) const {
   const Entry entry = entry_at(slot);
   other.reserve(1);
-  const std::uint32_t place = other.append(entry.bytes());
-  std::memcpy(other.at(place), entry.begin, entry.bytes());
+  const std::uint32_t location = other.append(entry.bytes());
+  std::memcpy(other.at(location), entry.begin, entry.bytes());
   if (Outside* const outside = entry.outside(); outside != nullptr) {
     ++outside->sharers;
     ++other.values_outside_;
   }
   const Group& group = groups_[slot / group_slots];
   const std::size_t lane = slot % group_slots;
-  other.occupy(group.tags[lane], place | (group.places[lane] & all_marks));
+  other.occupy(group.tags[lane], location | (group.locations[lane] & all_marks));
 }
 
 void Subtable::copy_all(Subtable& other) const {
@@ -426,17 +427,17 @@ void Subtable::reserve(std::size_t items) {
 }
 
 bool Subtable::is_marked(Slot slot, std::size_t snapshot) const {
-  return (groups_[slot / group_slots].places[slot % group_slots] & first_mark << snapshot) != 0;
+  return (groups_[slot / group_slots].locations[slot % group_slots] & first_mark << snapshot) != 0;
 }
 
 void Subtable::mark(Slot slot, std::size_t snapshot) {
-  groups_[slot / group_slots].places[slot % group_slots] |= first_mark << snapshot;
+  groups_[slot / group_slots].locations[slot % group_slots] |= first_mark << snapshot;
 }
 
 void Subtable::clear_marks(std::size_t snapshot) {
   for (Group& group : std::span{groups_.get(), group_count_}) {
-    for (std::uint32_t& place : group.places) {
-      place &= ~(first_mark << snapshot);
+    for (std::uint32_t& location : group.locations) {
+      location &= ~(first_mark << snapshot);
     }
   }
 }
@@ -450,10 +451,10 @@ Subtable::Slot Subtable::unmarked_from(Slot slot, std::size_t snapshot) const {
 }
 
 Subtable::Entry Subtable::entry_at(Slot slot) const {
-  return Entry{at(groups_[slot / group_slots].places[slot % group_slots])};
+  return Entry{at(groups_[slot / group_slots].locations[slot % group_slots])};
 }
 
-void Subtable::occupy(Tag tag, std::uint32_t place) {
+void Subtable::occupy(Tag tag, std::uint32_t location) {
   std::uint32_t number = home_of(tag);
   for (;; number = number + 1 == group_count_ ? 0 : number + 1) {
     Group& group = groups_[number];
@@ -461,14 +462,14 @@ void Subtable::occupy(Tag tag, std::uint32_t place) {
       const std::size_t lane = first_lane(free);
       erased_slots_ -= group.tags[lane] == erased_tag ? 1 : 0;
       group.tags[lane] = tag;
-      group.places[lane] = place;
+      group.locations[lane] = location;
       ++items_;
       return;
     }
   }
 }
 
-/// Reserves room for an entry and returns its place. The unused end of a chunk counts as dead.
+/// Reserves space for an entry and returns its location. The unused end of a chunk counts as dead.
 std::uint32_t Subtable::append(std::size_t bytes) {
   if (chunks_.empty() || last_chunk_used_ + bytes > chunk_bytes) {
     check(chunks_.size() < (1U << (32 - chunk_shift)));
@@ -481,10 +482,10 @@ std::uint32_t Subtable::append(std::size_t bytes) {
     count_memory(static_cast<std::ptrdiff_t>(fresh) +
                  grown * static_cast<std::ptrdiff_t>(sizeof(void*)));
   }
-  const std::size_t place = ((chunks_.size() - 1) << chunk_shift) | last_chunk_used_;
+  const std::size_t location = ((chunks_.size() - 1) << chunk_shift) | last_chunk_used_;
   last_chunk_used_ = static_cast<std::uint32_t>(std::min(last_chunk_used_ + bytes, chunk_bytes));
   live_bytes_ += bytes;
-  return static_cast<std::uint32_t>(place);
+  return static_cast<std::uint32_t>(location);
 }
 
 void Subtable::write_value(char* to, ByteView value) {
@@ -517,7 +518,7 @@ void Subtable::lay_out(std::size_t groups) {
   for (std::uint32_t number = 0; number < old_count; ++number) {
     for (std::size_t lane = 0; lane < group_slots; ++lane) {
       if (const Tag tag = old[number].tags[lane]; tag >= first_tag) {
-        occupy(tag, old[number].places[lane]);
+        occupy(tag, old[number].locations[lane]);
       }
     }
   }

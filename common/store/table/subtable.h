@@ -9,7 +9,7 @@
 // says that two bytes of length follow, or that the value is outside: in a reference-counted
 // allocation whose address follows.
 //
-// A slot also has one mark for each place of a snapshot. The mark says that the snapshot no longer
+// A slot also has one mark for each snapshot handle. The mark says that the snapshot no longer
 // needs this entry. A new entry has no marks. An entry keeps them when it is overwritten or copied.
 //
 // Only EntryTable uses it. Subtables are small, so each step here is short.
@@ -68,7 +68,7 @@ class Subtable {
   void overwrite(Slot slot, ByteView value, Revision revision = oldest_revision);
   /// The new value is `head`, and then `kept` with the splice.
   struct Edit {
-    ByteView kept;  // the end of value_at(); at least edited_bytes_least
+    ByteView kept;  // the end of value_at(); at least edited_bytes_min
     ByteView head;
     Splice splice;
   };
@@ -85,7 +85,7 @@ class Subtable {
   /// Makes room for `items` more entries, so that the slots are rearranged once.
   void reserve(std::size_t items);
 
-  /// `snapshot` is a place below snapshots_open_max. These calls keep all slots valid.
+  /// `snapshot` is a handle below snapshots_open_max. These calls keep all slots valid.
   bool is_marked(Slot slot, std::size_t snapshot) const;
   void mark(Slot slot, std::size_t snapshot);
   void clear_marks(std::size_t snapshot);
@@ -100,8 +100,8 @@ class Subtable {
   /// The number of leading hash bits that all its keys share.
   unsigned depth() const { return depth_; }
 
-  /// For each place: the number of the snapshot that the marks belong to.
-  std::array<std::uint64_t, snapshots_open_max> images{};
+  /// For each handle: the number of the snapshot that the marks belong to.
+  std::array<std::uint64_t, snapshots_open_max> snapshot_numbers{};
 
  private:
   static constexpr std::size_t group_slots = 8;
@@ -114,8 +114,8 @@ class Subtable {
   static constexpr std::uint32_t all_marks = (1U << chunk_shift) - first_mark;
 
   struct Group {
-    std::array<Tag, group_slots> tags{};              // 0: empty, 1: erased, else a key's tag
-    std::array<std::uint32_t, group_slots> places{};  // chunk number, marks, offset
+    std::array<Tag, group_slots> tags{};                 // 0: empty, 1: erased, else a key's tag
+    std::array<std::uint32_t, group_slots> locations{};  // chunk number, marks, offset
 
     bool has_empty() const;
   };
@@ -123,16 +123,16 @@ class Subtable {
   struct Entry;    // the parts of an entry
 
   std::uint32_t home_of(Tag tag) const { return (tag * group_count_) >> 16; }
-  bool is_of(std::uint32_t place, ByteView key) const;
+  bool is_of(std::uint32_t location, ByteView key) const;
   Slot find_further(Tag tag, ByteView key) const;
   template <typename IsWanted>
   Slot search(Tag tag, const IsWanted& is_wanted) const;
   void overwrite_otherwise(Slot slot, ByteView value);
   Entry entry_at(Slot slot) const;
-  void occupy(Tag tag, std::uint32_t place);
+  void occupy(Tag tag, std::uint32_t location);
   std::uint32_t append(std::size_t bytes);
-  char* at(std::uint32_t place) const {
-    return chunks_[place >> chunk_shift].get() + (place & (first_mark - 1));
+  char* at(std::uint32_t location) const {
+    return chunks_[location >> chunk_shift].get() + (location & (first_mark - 1));
   }
   void write_value(char* to, ByteView value);
   void lay_out(std::size_t groups);

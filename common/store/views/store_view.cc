@@ -44,11 +44,11 @@ std::optional<StoreView::Entry> StoreView::find(ByteView key) const {
   return entry;
 }
 
-void StoreView::visit(ByteView key, const std::function<void(const Found&)>& see) const {
+void StoreView::visit(ByteView key, const std::function<void(const Found&)>& on_found) const {
   const MutexLock lock{log_->mutex};
   if (Store* const store = log_->store_for(moment_)) {
     const std::optional<Found> old = log_->find({store->address_of_key(key), key}, moment_);
-    see(old ? *old : store->find(key));
+    on_found(old ? *old : store->find(key));
   }
 }
 
@@ -66,11 +66,11 @@ bool StoreView::list(const Scan& scan, commands::Budget& budget, Listing& listin
     const std::optional<ByteView> stored = store->get(key);
     const bool was_shown = old.stored && scan.wants(*old.stored);
     if (parts.space == KeySpace::item && was_shown != (stored && scan.wants(*stored))) {
-      if (scan.keys_most == 0) {
+      if (scan.keys_max == 0) {
         listing.items = was_shown ? listing.items + 1 : listing.items - 1;
       } else if (!was_shown) {
         new_keys.insert(parts.name);
-      } else if (scan.keys_most != Scan::every_key ||
+      } else if (scan.keys_max != Scan::every_key ||
                  commands::matches_glob(scan.pattern, parts.name, budget)) {
         write_string(listing.keys, parts.name);
       }

@@ -46,8 +46,8 @@ class StoreView {
   const Facts& facts() const { return facts_; }
   /// Nothing if the view is lost.
   std::optional<Entry> find(ByteView key) const;
-  /// The same without a copy. The store waits during `see`. A lost view does not call it.
-  void visit(ByteView key, const std::function<void(const Found&)>& see) const;
+  /// The same without a copy. The store waits during `on_found`. A lost view does not call it.
+  void visit(ByteView key, const std::function<void(const Found&)>& on_found) const;
   /// As Items::list(), for one database. False if the view is lost.
   bool list(const Scan& scan, commands::Budget& budget, Listing& listing) const;
 

@@ -68,12 +68,12 @@ class UndoLog {
     std::optional<Bytes> stored;
     Revision revision = oldest_revision;
   };
-  struct ByPlace {
+  struct ByKey {
     using is_transparent = void;
-    using Place = std::tuple<std::uint64_t, ByteView, Moment>;
-    bool operator()(const Place& one, const Place& other) const { return one < other; }
+    using KeyView = std::tuple<std::uint64_t, ByteView, Moment>;
+    bool operator()(const KeyView& one, const KeyView& other) const { return one < other; }
   };
-  using Entries = std::map<std::tuple<std::uint64_t, Bytes, Moment>, Old, ByPlace>;
+  using Entries = std::map<std::tuple<std::uint64_t, Bytes, Moment>, Old, ByKey>;
 
   static std::size_t bytes_of(const Entries::value_type& entry);
   void drop_unused() QUINTET_REQUIRES(mutex);

@@ -184,7 +184,7 @@ void parse_legacy(ByteView text, LineRequest& request) {
 
 void append_legacy_answer(Bytes& out, const Command& command, const ReplyView& reply,
                           std::size_t text_bytes_max) {
-  check(text_bytes_max >= legacy_text_bytes_least && text_bytes_max <= legacy_text_bytes_max);
+  check(text_bytes_max >= legacy_text_bytes_min && text_bytes_max <= legacy_text_bytes_max);
   switch (reply.status) {
     case Status::ok:
       return append_done(out, command, reply, text_bytes_max);

@@ -48,7 +48,7 @@ void append_legacy_answer(Bytes& out, const Command& command, const ReplyView& r
 void append_legacy_frame_answer(Bytes& out, const Command& command, const ReplyView& reply);
 
 /// The smallest valid `text_bytes_max`: the longest text with a key.
-inline constexpr std::size_t legacy_text_bytes_least = line_key_bytes_max + 100;
+inline constexpr std::size_t legacy_text_bytes_min = line_key_bytes_max + 100;
 
 /// The answer to a malformed request.
 inline constexpr ByteView legacy_malformed_answer = "Invalid command";

@@ -32,7 +32,7 @@ class LineAnswers {
   void add_ok() { add(ok_word); }
   void add_not_found() { add(not_found_word); }
   void add_value(ByteView value) {
-    make_room();
+    flush_if_full();
     if (value.size() > short_value_bytes || !add_short(value)) [[unlikely]] {
       flush();
       append_line_answer(out_, {}, Verb::get, {.status = Status::ok, .value = value, .why = {}});
@@ -45,7 +45,7 @@ class LineAnswers {
   static constexpr std::string_view value_word = "VALUE ";
   static constexpr std::size_t longest = short_value_bytes + 2 * sizeof(Sixteen);
 
-  void make_room() {
+  void flush_if_full() {
     if (used_ > gathered_.size() - longest) [[unlikely]] {
       flush();
     }
@@ -55,7 +55,7 @@ class LineAnswers {
     used_ = 0;
   }
   void add(std::string_view word) {
-    make_room();
+    flush_if_full();
     std::memcpy(gathered_.data() + used_, word.data(), word.size());
     used_ += word.size();
   }

@@ -24,7 +24,7 @@ struct RespPart {
   bool is_aggregate() const { return mark == '*' || mark == '%' || mark == '~' || mark == '>'; }
 };
 
-/// Reads only the first line, for a caller that takes a bulk string's content in pieces.
+/// Reads only the first line, for a caller that takes a bulk string's content in chunks.
 inline RespPart read_resp_line(ByteView stream) {
   const std::size_t end = stream.find("\r\n", 1);
   if (end == ByteView::npos) {

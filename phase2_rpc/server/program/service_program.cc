@@ -58,7 +58,7 @@ class RpcParts final : public sockets::Server::Parts {
   sockets::FrontDoorOptions door_options() override {
     return {.threads = settings_.server.threads,
             .connections_max = settings_.connections_max,
-            .drain_patience = settings_.drain_patience,
+            .drain_timeout = settings_.drain_timeout,
             .more_figures =
                 [this](std::vector<host::Metric>& metrics) {
                   served_.add_metrics(metrics);
@@ -93,7 +93,7 @@ class RpcParts final : public sockets::Server::Parts {
 
   void begin_stop() override {
     served_.set_dismissal({});
-    stop_deadline_ = host::run_now() + settings_.drain_patience;
+    stop_deadline_ = host::run_now() + settings_.drain_timeout;
     if (rpc_) {
       rpc_->begin_stop();
     }
@@ -141,7 +141,7 @@ void add_service_flags(host::Flags& flags, ServiceSettings& settings) {
             "calls that may wait for the pool; more are refused");
   flags.add("--connections-max", settings.connections_max, {.least = 1},
             "connections at once, of TCP and of RPC; more are refused");
-  flags.add("--drain-timeout", settings.drain_patience,
+  flags.add("--drain-timeout", settings.drain_timeout,
             "after SIGTERM: to answer what has arrived and send it");
   flags.topic({});
 }
@@ -158,7 +158,7 @@ int run_service(const std::string& program, const std::string& log_context,
     }
     return std::make_unique<RpcParts>(server, settings, std::move(*served), seed);
   };
-  return sockets::run_server(program, settings.drain_patience,
+  return sockets::run_server(program, settings.drain_timeout,
                              {settings.server, log_context, make_parts});
 }
 

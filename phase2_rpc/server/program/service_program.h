@@ -25,7 +25,7 @@ struct ServiceSettings {
   Duration spin = SpinPolicy::spin_default;
   std::uint64_t queue_max = 100'000;
   std::uint64_t connections_max = 10'000;
-  Duration drain_patience = std::chrono::seconds{5};
+  Duration drain_timeout = std::chrono::seconds{5};
 };
 
 void add_service_flags(host::Flags& flags, ServiceSettings& settings);

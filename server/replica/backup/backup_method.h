@@ -14,7 +14,7 @@
 namespace kv::rpc {
 
 struct BackupAnswer {
-  Reply reply;  // the store's reply to the step; BackupPiece describes its value
+  Reply reply;  // the store's reply to the step; BackupChunk describes its value
   std::uint32_t phase = 0;
   std::string cluster;
   std::uint32_t node = 0;

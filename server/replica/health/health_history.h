@@ -22,7 +22,7 @@ class HealthHistory {
  public:
   /// A gap this long between two calls of look() means that the process was paused. All earlier
   /// observations are then discarded.
-  static constexpr Duration pause_least = std::chrono::milliseconds{600};
+  static constexpr Duration pause_min = std::chrono::milliseconds{600};
   /// The pause between two probes while they succeed. While probes fail, a probe is sent after each
   /// look().
   static constexpr Duration probe_interval = std::chrono::milliseconds{180};
@@ -47,7 +47,7 @@ class HealthHistory {
     std::optional<Error> probe_failure{};  // of the last probe
   };
 
-  /// Records the host's counters. Call it several times within pause_least.
+  /// Records the host's counters. Call it several times within pause_min.
   void look(Instant now, const Counts& counts);
   /// If this returns true, send a probe now, and pass its reply to on_probe().
   bool begin_probe(Instant now);
@@ -56,7 +56,7 @@ class HealthHistory {
   Summary summary(Instant now) const;
 
  private:
-  bool was_paused(Instant now) const { return !looked_at_ || now - *looked_at_ >= pause_least; }
+  bool was_paused(Instant now) const { return !looked_at_ || now - *looked_at_ >= pause_min; }
 
   std::optional<Instant> looked_at_;
   Instant awake_since_{};

@@ -105,14 +105,12 @@ class HealthJudge {
            (!signs_.serving || !setup_.probes || is_long_silent());
   }
 
-  bool is_no_member() const {
-    return signs_.members.introduction.standing == DiskStanding::waiting;
-  }
+  bool is_no_member() const { return signs_.members.handshake.state == DiskMemberState::waiting; }
 
   std::size_t other_voters() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(signs_.members.members, [this](const Member& member) {
-          return member.node != setup_.self && member.standing >= MemberStanding::voter;
+          return member.node != setup_.self && member.state >= MemberState::voter;
         }));
   }
 

@@ -63,7 +63,7 @@ void HealthWatch::stop() {
   stopping_ = true;
   if (ticker_.stop()) {
     resp_.takes_writes = false;
-    sources_.tell_peers(resp_);
+    sources_.send_to_peers(resp_);
   }
 }
 
@@ -126,7 +126,7 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
 
 void HealthWatch::guide_clients(sockets::FrontDoor& door, const HealthSigns& seen) {
   resp_.takes_writes = door.redis_health().offer == ServerHealth::Offer::writes;
-  sources_.tell_peers(resp_);
+  sources_.send_to_peers(resp_);
   SentinelRules::Verdict verdict = sentinel_rules_.look(setup(), seen, resp_.takes_writes);
   // Set the view before publishing a switch, because subscribers query it at once.
   door.set_sentinel_view(std::move(verdict.view));

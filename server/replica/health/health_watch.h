@@ -36,7 +36,7 @@ class HealthWatch {
     /// The watch stores this replica's problem here, and the transport reports it to the peers.
     std::atomic<PeerTrouble>& trouble;
     PeerNotice notice;
-    std::function<void(const RespReport&)> tell_peers = [](const RespReport&) {};
+    std::function<void(const RespReport&)> send_to_peers = [](const RespReport&) {};
   };
 
   explicit HealthWatch(Sources sources) : sources_(std::move(sources)) {}

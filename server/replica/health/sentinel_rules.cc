@@ -64,7 +64,7 @@ RespAddress resp_address_of(const PeerResp& peer, const PeerContact& link,
 /// list names it, the replica uses the cluster ID of all peers. In both cases the peers must agree.
 /// Returns 0 if they disagree, or if the cluster has no ID yet.
 std::uint64_t cluster_to_name(const HealthSigns& signs) {
-  if (const std::uint64_t own = signs.members.introduction.list.cluster; own != 0) {
+  if (const std::uint64_t own = signs.members.handshake.list.cluster; own != 0) {
     return own;
   }
   std::set<std::uint64_t> heard;
@@ -83,7 +83,7 @@ bool may_serve_without(const std::set<NodeId>& excluded, const ReplicaSetup& set
                        const HealthSigns& signs) {
   std::set<NodeId> voters;
   for (const Member& member : signs.members.members) {
-    if (member.standing >= MemberStanding::voter) {
+    if (member.state >= MemberState::voter) {
       voters.insert(member.node);
     }
   }
@@ -116,7 +116,7 @@ std::set<NodeId> guesses_among(const std::set<NodeId>& silent, const PeerContact
 
 std::map<NodeId, OtherReplica> other_replicas(const ReplicaSetup& setup, const HealthSigns& signs) {
   const std::uint64_t cluster = cluster_to_name(signs);
-  const Introduction& own = signs.members.introduction;
+  const Handshake& own = signs.members.handshake;
   std::map<NodeId, OtherReplica> others;
   std::set<NodeId> silent;
   std::set<NodeId> accounted_for{setup.self};
@@ -191,7 +191,7 @@ void SentinelRules::watch_new_replicas(const HealthSigns& signs, const Others& o
 SentinelRules::Verdict SentinelRules::look(const ReplicaSetup& setup, const HealthSigns& signs,
                                            bool takes_writes) {
   const Others others = other_replicas(setup, signs);
-  Verdict verdict{.view = {.id = sentinel_id(setup.self, signs.members.introduction.disk)}};
+  Verdict verdict{.view = {.id = sentinel_id(setup.self, signs.members.handshake.disk)}};
   for (const auto& [node, other] : others) {
     verdict.view.others.push_back(other);
   }

@@ -44,7 +44,7 @@ struct ServerStatus {
   std::string why_unhealthy;  // empty if a write could succeed
   std::vector<Metric> metrics;
   std::uint64_t disk = 0;
-  DiskStanding standing = DiskStanding::founding;
+  DiskMemberState state = DiskMemberState::founding;
   std::string address;       // the RPC address that it announces; empty if it does not know one
   MemberList members;        // the same as the answer of members.list
   DisksOfCluster committed;  // the newest committed member list on its disk
@@ -59,7 +59,7 @@ struct ServerStatus {
     visit("why_unhealthy", self.why_unhealthy);
     visit("metrics", self.metrics);
     visit("disk", self.disk);
-    visit("standing", self.standing);
+    visit("standing", self.state);
     visit("address", self.address);
     visit("members", self.members);
     visit("committed", self.committed);

@@ -51,7 +51,7 @@ struct RespReport {
   }
 };
 
-/// The last RespReport of a peer, with parts of the introduction that came with it.
+/// The last RespReport of a peer, with parts of the handshake that came with it.
 struct PeerResp {
   Instant at{};
   std::optional<RespReport> report{};  // absent if the peer is starting

@@ -7,7 +7,7 @@
 
 #include "common/os/clock.h"
 #include "common/replica/members/descent.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/frame.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"
@@ -34,8 +34,8 @@ PeerTable::Addresses addresses_of(const std::vector<host::Peer>& peers) {
   return addresses;
 }
 
-bool is_introduction(ByteView message) {
-  return message.starts_with(wire::introduction_tag);
+bool is_handshake(ByteView message) {
+  return message.starts_with(wire::handshake_tag);
 }
 
 }  // namespace
@@ -46,7 +46,7 @@ PeerIntake::PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerN
       returns_(options.queue_bytes_max, options.own_clock),
       table_(options.self, addresses_of(options.routes)) {
   if (!options.restored_from.empty()) {
-    table_.see_restored();
+    table_.set_restored();
   }
   dispatcher.add(peer_hello.id, peer_hello.name, peer_hello.safety, {.comes_first = true},
                  Dispatcher::Handler{[this](const CallContext& context, ByteView body) {
@@ -123,11 +123,11 @@ void PeerIntake::after_change() {
   }
 }
 
-std::vector<PeerPlaces> PeerIntake::places() const {
+std::vector<PeerEndpoints> PeerIntake::endpoints() const {
   const ReadLock lock{table_mutex_};
-  std::vector<PeerPlaces> peers;
+  std::vector<PeerEndpoints> peers;
   for (const auto& [node, addresses] : dials_) {
-    PeerPlaces peer{.node = node, .at = {}};
+    PeerEndpoints peer{.node = node, .at = {}};
     for (const std::string& address : addresses) {
       if (auto endpoint = host::read_endpoint(address)) {
         peer.at.push_back(std::move(*endpoint));
@@ -145,7 +145,7 @@ bool PeerIntake::divert(const Send& send, std::uint64_t msg) {
     return false;  // the link drops an oversized message, and logs it
   }
   std::optional<PeerTable::Connection> path;
-  if (!awaits_invitation_ || is_introduction(send.message)) {
+  if (!awaits_invitation_ || is_handshake(send.message)) {
     const ReadLock lock{table_mutex_};
     path = table_.return_path(send.to);
     if (!path && table_.uses_link(send.to)) {
@@ -159,7 +159,7 @@ bool PeerIntake::divert(const Send& send, std::uint64_t msg) {
   return true;
 }
 
-void PeerIntake::see_own_turn(Duration length) {
+void PeerIntake::record_own_turn(Duration length) {
   if (length >= stalled_after) {
     own_stall_at_ = host::run_now();
   }
@@ -204,25 +204,25 @@ void PeerIntake::add_to(PeerContacts& contacts) const {
 
 // --- links ---------------------------------------------------------------------------------------
 
-Introduction PeerIntake::own() const {
+Handshake PeerIntake::own() const {
   const ReadLock lock{table_mutex_};
   return table_.own();
 }
 
-PeerPoll PeerIntake::poll_for(NodeId node, const host::Endpoint& place) const {
+PeerPoll PeerIntake::poll_for(NodeId node, const host::Endpoint& endpoint) const {
   const ReadLock lock{table_mutex_};
-  return {.introduction = table_.own(),
-          .invites = table_.invites(node, host::to_text(place)),
+  return {.handshake = table_.own(),
+          .invites = table_.invites(node, host::to_text(endpoint)),
           .from = options_.self,
           .clock = options_.own_clock(),
           .trouble = options_.own_trouble(),
           .resp = own_resp_};
 }
 
-PeerTable::Verdict PeerIntake::on_welcome(NodeId node, const host::Endpoint& place,
-                                          const Introduction& introduction) {
+PeerTable::Verdict PeerIntake::on_welcome(NodeId node, const host::Endpoint& endpoint,
+                                          const Handshake& handshake) {
   const WriteLock lock{table_mutex_};
-  const PeerTable::Verdict verdict = table_.on_welcome(node, host::to_text(place), introduction);
+  const PeerTable::Verdict verdict = table_.on_welcome(node, host::to_text(endpoint), handshake);
   after_change();
   return verdict;
 }
@@ -233,15 +233,15 @@ void PeerIntake::on_link_lost(NodeId node) {
   after_change();
 }
 
-void PeerIntake::on_resp(NodeId node, const Introduction& introduction, const RespReport& report) {
+void PeerIntake::on_resp(NodeId node, const Handshake& handshake, const RespReport& report) {
   const WriteLock lock{table_mutex_};
-  record_resp(node, introduction, report, report.takes_writes);
+  record_resp(node, handshake, report, report.takes_writes);
 }
 
-void PeerIntake::record_resp(NodeId node, const Introduction& introduction,
+void PeerIntake::record_resp(NodeId node, const Handshake& handshake,
                              const std::optional<RespReport>& report, bool takes_writes) {
   const std::uint64_t cluster = table_.own().list.cluster;
-  const std::uint64_t its = introduction.list.cluster;
+  const std::uint64_t its = handshake.list.cluster;
   // Two processes may claim the same node number, such as a member and a replica with an empty
   // disk. Prefer the member: ignore a report without a cluster ID if one with a cluster ID has just
   // arrived.
@@ -251,13 +251,13 @@ void PeerIntake::record_resp(NodeId node, const Introduction& introduction,
   if (!dials_.contains(node) || (cluster != 0 && its != 0 && its != cluster) || is_stand_in) {
     return;
   }
-  const DiskOfMember* const listed = introduction.list.find(options_.self);
+  const DiskOfMember* const listed = handshake.list.find(options_.self);
   resps_[node] = {.at = host::run_now(),
                   .report = report,
                   .takes_writes = takes_writes,
                   .cluster = its,
-                  .disk = introduction.disk,
-                  .rpc_address = introduction.address,
+                  .disk = handshake.disk,
+                  .rpc_address = handshake.address,
                   .lists_this_replica = listed != nullptr && listed->address == options_.address};
 }
 
@@ -269,10 +269,10 @@ bool PeerIntake::is_stalled(Instant now, NodeId node) const {
   return last != Instant{} && now - last < stalled_after;
 }
 
-void PeerIntake::hear(NodeId from, const Introduction& introduction) {
-  if (introduction.disk != 0) {
+void PeerIntake::hear(NodeId from, const Handshake& handshake) {
+  if (handshake.disk != 0) {
     std::vector<host::PeerMessage> messages{
-        {.from = from, .msg = 0, .bytes = wire::encode_introduction(introduction)}};
+        {.from = from, .msg = 0, .bytes = wire::encode_handshake(handshake)}};
     deliver(messages);
   }
 }
@@ -294,11 +294,11 @@ void PeerIntake::hear_transfer(NodeId from, wire::LinkEvent event) {
   }
 }
 
-void PeerIntake::hear_refusal(NodeId node, const host::Endpoint& place) {
+void PeerIntake::hear_refusal(NodeId node, const host::Endpoint& endpoint) {
   bool has_ended = false;
   {
     const WriteLock lock{table_mutex_};
-    has_ended = table_.on_refused(node, host::to_text(place));
+    has_ended = table_.on_refused(node, host::to_text(endpoint));
   }
   // Only Paxos and Raft get this signal, because only they have a leader to give up on.
   constexpr std::uint32_t first_phase_with_leader = 4;
@@ -329,7 +329,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   if (trusted && hello->listed_here && hello->to == options_.self &&
       hello->phase == options_.phase && hello->cluster == options_.cluster &&
       options_.hooks.on_listed) {
-    options_.hooks.on_listed(own(), hello->introduction.list);
+    options_.hooks.on_listed(own(), hello->handshake.list);
   }
   const Result<> matches = trusted ? check_hello(*hello) : Result<>{Error{lacks_secret}};
   PeerWelcome welcome{.node = options_.self, .versions = peer_versions};
@@ -344,12 +344,12 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   {
     const WriteLock lock{table_mutex_};
     verdict = table_.on_hello(host::run_now(), context.caller.connection, hello->from,
-                              hello->introduction, normal_address(hello->address));
+                              hello->handshake, normal_address(hello->address));
     welcome.resp = own_resp_;
     after_change();
   }
-  if (verdict.introduces) {
-    hear(hello->from, hello->introduction);
+  if (verdict.delivers_handshake) {
+    hear(hello->from, hello->handshake);
   }
   std::optional<Error> refusal;
   if (verdict.refusal) {
@@ -358,7 +358,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
     log_refusal(refusal->message);
   }
   record_hello(*hello, refusal);
-  welcome.introduction = own();
+  welcome.handshake = own();
   if (!options_.secret.empty()) {
     welcome.proof = prove_secret(options_.current_secret(), hello->nonce, welcome_purpose);
   }
@@ -391,15 +391,15 @@ Result<> PeerIntake::check_hello(const PeerHello& hello) const {
                     "--node at that address",
                     hello.to.value, self)};
   }
-  const Introduction introduction = own();
+  const Handshake handshake = own();
   if (Result<> same = check_same_backup(
-          {hello.from, !hello.founders.empty(), hello.restored_from, hello.introduction},
-          {options_.self, !options_.founders.empty(), options_.restored_from, introduction});
+          {hello.from, !hello.founders.empty(), hello.restored_from, hello.handshake},
+          {options_.self, !options_.founders.empty(), options_.restored_from, handshake});
       !same) {
     return same.error();
   }
-  const std::uint64_t cluster = introduction.list.cluster;
-  const bool same_cluster = cluster != 0 && cluster == hello.introduction.list.cluster;
+  const std::uint64_t cluster = handshake.list.cluster;
+  const bool same_cluster = cluster != 0 && cluster == hello.handshake.list.cluster;
   if (!same_cluster && !hello.founders.empty() && !options_.founders.empty() &&
       hello.founders != options_.founders) {
     return Error{mismatch_of_founders(hello.founders, options_.self, options_.founders,
@@ -426,8 +426,8 @@ void PeerIntake::record_hello(const PeerHello& hello, const std::optional<Error>
   }
   PeerCall& call = calls_[hello.from].call;
   call.at = now;
-  call.has_empty_disk = hello.founders.empty() && is_of_an_empty_disk(hello.introduction);
-  const DiskOfMember* const own = hello.introduction.list.find(options_.self);
+  call.has_empty_disk = hello.founders.empty() && is_of_an_empty_disk(hello.handshake);
+  const DiskOfMember* const own = hello.handshake.list.find(options_.self);
   call.awaits_restore_of = !refusal && own != nullptr && own->disk == 0 ? hello.restored_from : "";
   if (refusal && (!call.refusal || call.refusal->message != refusal->message)) {
     call.refused_since = now;
@@ -454,11 +454,11 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
   std::optional<std::string_view> refusal;
   bool returns = false;
   bool is_heard = false;
-  Introduction own;
+  Handshake own;
   std::optional<RespReport> resp;
   {
     const WriteLock lock{table_mutex_};
-    refusal = table_.on_poll(host::run_now(), connection, poll->introduction, poll->invites);
+    refusal = table_.on_poll(host::run_now(), connection, poll->handshake, poll->invites);
     after_change();
     returns = table_.is_return_path(connection);
     is_heard = table_.hears(connection, poll->from);
@@ -474,8 +474,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     // Record a caller's Redis address only if the caller has this replica's cluster ID. The check
     // is needed because a replica with an empty disk accepts callers of any cluster. Such a replica
     // learns Redis addresses from the peers that it dials.
-    if (is_heard && poll->introduction.list.cluster == own.list.cluster) {
-      record_resp(poll->from, poll->introduction, poll->resp,
+    if (is_heard && poll->handshake.list.cluster == own.list.cluster) {
+      record_resp(poll->from, poll->handshake, poll->resp,
                   poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
     }
   }
@@ -488,7 +488,7 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
   if (!returns) {
     return respond(
         {.body = wire::encode(PeerPollAnswer{
-             .introduction = own, .frames = {}, .clock = options_.own_clock(), .resp = resp})});
+             .handshake = own, .frames = {}, .clock = options_.own_clock(), .resp = resp})});
   }
   returns_.hold(connection, std::move(respond), own, resp);
   if (stopped_) {  // an open poll would delay the RPC server's stop
@@ -579,7 +579,7 @@ bool PeerIntake::take_frames(ByteView body, std::vector<host::PeerMessage>& mess
 
 void PeerIntake::deliver(std::vector<host::PeerMessage>& messages) {
   if (awaits_invitation_) {
-    std::erase_if(messages, [](const auto& message) { return !is_introduction(message.bytes); });
+    std::erase_if(messages, [](const auto& message) { return !is_handshake(message.bytes); });
   }
   const ReadLock lock{delivery_mutex_};
   if (on_messages_ && !messages.empty()) {

@@ -38,8 +38,8 @@ class PeerIntake {
   void tick();
 
   /// Returns the nodes to dial, with their addresses.
-  std::vector<PeerPlaces> places() const;
-  /// Whether places() has changed since the last call.
+  std::vector<PeerEndpoints> endpoints() const;
+  /// Whether endpoints() has changed since the last call.
   bool take_news() { return news_.exchange(false); }
   /// True if every message goes over the connection that this replica opened to its receiver, so
   /// divert() is not needed. The call takes no lock.
@@ -51,7 +51,7 @@ class PeerIntake {
   void flush() { returns_.flush(); }
 
   /// Records that this replica has worked on one iteration of its loop for `length`.
-  void see_own_turn(Duration length);
+  void record_own_turn(Duration length);
 
   void set_own_resp(const RespReport& report);
 
@@ -60,13 +60,13 @@ class PeerIntake {
 
   // A PeerLink calls the following methods, and may hold its own lock meanwhile.
 
-  Introduction own() const;
-  PeerPoll poll_for(NodeId node, const host::Endpoint& place) const;
-  PeerTable::Verdict on_welcome(NodeId node, const host::Endpoint& place,
-                                const Introduction& introduction);
+  Handshake own() const;
+  PeerPoll poll_for(NodeId node, const host::Endpoint& endpoint) const;
+  PeerTable::Verdict on_welcome(NodeId node, const host::Endpoint& endpoint,
+                                const Handshake& handshake);
   void on_link_lost(NodeId node);
   /// Records a report from the process that was dialled as `node`.
-  void on_resp(NodeId node, const Introduction& introduction, const RespReport& report);
+  void on_resp(NodeId node, const Handshake& handshake, const RespReport& report);
   /// Whether this replica or `node` is busy with one long iteration of its loop. Pings may then go
   /// unanswered, because the same thread may run the loop and read the connections.
   bool is_stalled(Instant now, NodeId node) const;
@@ -74,15 +74,15 @@ class PeerIntake {
   // A PeerLink calls the following methods without its lock, because the replica may answer at once
   // through that link.
 
-  /// Passes the introduction to the replica as a message.
-  void hear(NodeId from, const Introduction& introduction);
+  /// Passes the handshake to the replica as a message.
+  void hear(NodeId from, const Handshake& handshake);
   /// Delivers the frames in the answer to a poll.
   void hear_returned(NodeId from, ByteView frames);
   /// Call it when bytes of a long message move over a connection that this replica opened, and that
   /// the peer also uses for its own messages.
   void hear_transfer(NodeId from, wire::LinkEvent event);
   /// Call it when the peer's port has refused a connection.
-  void hear_refusal(NodeId node, const host::Endpoint& place);
+  void hear_refusal(NodeId node, const host::Endpoint& endpoint);
 
  private:
   struct LastCall {
@@ -104,9 +104,8 @@ class PeerIntake {
   void deliver_signal(NodeId from, wire::LinkEvent event);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   void deliver(std::vector<host::PeerMessage>& messages);
-  void record_resp(NodeId node, const Introduction& introduction,
-                   const std::optional<RespReport>& report, bool takes_writes)
-      QUINTET_REQUIRES(table_mutex_);
+  void record_resp(NodeId node, const Handshake& handshake, const std::optional<RespReport>& report,
+                   bool takes_writes) QUINTET_REQUIRES(table_mutex_);
   void after_change() QUINTET_REQUIRES(table_mutex_);
   CallResult refuse(Code code, const std::string& why);
   void log_refusal(const std::string& why);

@@ -47,7 +47,7 @@ Error refusal_in(const CallResult& result) {
 
 }  // namespace
 
-PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
+PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerEndpoints peer,
                    PeerIntake& intake, PeerNotice notice)
     : loop_(loop),
       options_(options),
@@ -59,7 +59,8 @@ PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerPlace
       socket_(loop),
       random_(options.seed + peer_.node.value),
       back_off_({.first = options.retry_first, .longest = options.retry_max}),
-      contact_{.node = peer_.node, .address = host::to_text(place()), .heard = host::run_now()} {}
+      contact_{.node = peer_.node, .address = host::to_text(endpoint()), .heard = host::run_now()} {
+}
 
 PeerContact PeerLink::contact() const {
   const MutexLock lock{mutex_};
@@ -86,10 +87,10 @@ void PeerLink::connect() {
   state_ = State::connecting;
   // Each attempt dials one IP address. So all addresses of a host name are tried in rotation,
   // whatever makes them fail.
-  dialer_.dial({.server = place(),
+  dialer_.dial({.server = endpoint(),
                 .first_address = attempts_,
                 .addresses_max = 1,
-                .timeout = options_.connect_patience},
+                .timeout = options_.connect_timeout},
                [this](Result<Dialer::Connected> dialed) { on_dialed(std::move(dialed)); });
 }
 
@@ -104,7 +105,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
     // for the IP address that worked before: the peer may never have listened at the other
     // addresses of its host name.
     if (is_refused && attempts_ == attempts_when_up_) {
-      intake_.hear_refusal(peer_.node, place());
+      intake_.hear_refusal(peer_.node, endpoint());
     }
     fail(dialed.error());
     return;
@@ -118,13 +119,13 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
   state_ = State::greeting;
   progress_ = {};
   arm(host::run_now() +
-      options_.hello_patience * (1 << std::min(failed_handshakes_++, welcome_doublings_max)));
+      options_.hello_timeout * (1 << std::min(failed_handshakes_++, welcome_doublings_max)));
   {
     const MutexLock lock{mutex_};
     greeting_since_ = host::run_now();
     core_.emplace(core, greeting_since_);
     stream_.emplace(socket_.native_handle(), options_.tls.get(), host::TlsSide::client,
-                    link_sealed_bytes_max, place().host);
+                    link_sealed_bytes_max, endpoint().host);
     write_locked();
   }
   read();
@@ -160,13 +161,13 @@ void PeerLink::fail(const Error& error) {
     notice_(Level::warn, wire::LogFields{}
                              .add("event", was_up ? "peer_lost" : "peer_unreachable")
                              .add("peer", peer_.node.value)
-                             .add("at", host::to_text(place()))
+                             .add("at", host::to_text(endpoint()))
                              .add("why", error.message)
                              .text());
   }
   if (!was_up && ++attempts_ >= dialer_.address_count()) {
     attempts_ = 0;
-    ++place_;
+    ++endpoint_index_;
   }
   arm(host::run_now() + back_off_.next(random_));
 }
@@ -174,11 +175,11 @@ void PeerLink::fail(const Error& error) {
 void PeerLink::record_failure_locked(const Error& error) {
   const Instant silent_since = state_ == State::up ? contact_.heard : greeting_since_;
   greeting_since_ = contact_.connected_since = never;
-  contact_.address = host::to_text(place());
+  contact_.address = host::to_text(endpoint());
   contact_.failure = error;
   if (std::exchange(refused_, false)) {
     contact_.fault = LinkFault::refused;
-  } else if (silent_since <= host::run_now() - options_.hello_patience) {
+  } else if (silent_since <= host::run_now() - options_.hello_timeout) {
     contact_.fault = LinkFault::silent;
   } else if (state_ != State::greeting || core_->server_is_leaving()) {
     contact_.fault = LinkFault::unreachable;
@@ -317,7 +318,7 @@ void PeerLink::on_input(std::size_t count) {
     if (welcome) {
       greeting_since_ = never;
       contact_.connected_since = contact_.heard;
-      contact_.address = host::to_text(place());
+      contact_.address = host::to_text(endpoint());
     }
   }
   if (welcome) {
@@ -330,7 +331,7 @@ void PeerLink::on_input(std::size_t count) {
     notice_(Level::info, wire::LogFields{}
                              .add("event", "peer_connected")
                              .add("peer", peer_.node.value)
-                             .add("at", host::to_text(place()))
+                             .add("at", host::to_text(endpoint()))
                              .text());
     arm(host::run_now() + std::min(options_.keep_alive.silence_max, poll_interval));
   }
@@ -343,17 +344,17 @@ void PeerLink::on_input(std::size_t count) {
 /// Passes the received input to the PeerIntake. The lock is not held during those calls, because
 /// the replica may answer at once through this link.
 void PeerLink::deliver_to_intake() {
-  std::optional<Introduction> introduction;
+  std::optional<Handshake> handshake;
   std::vector<Bytes> returned;
   std::optional<wire::LinkEvent> transfer;
   {
     const MutexLock lock{mutex_};
-    introduction = std::exchange(peer_introduction_, std::nullopt);
+    handshake = std::exchange(peer_handshake_, std::nullopt);
     transfer = transfer_locked();
     returned.swap(returned_);
   }
-  if (introduction) {
-    intake_.hear(peer_.node, *introduction);
+  if (handshake) {
+    intake_.hear(peer_.node, *handshake);
   }
   for (const Bytes& frames : returned) {
     intake_.hear_returned(peer_.node, frames);
@@ -400,15 +401,15 @@ void PeerLink::hear_locked(ByteView arrived) {
 /// the secret is sent first.
 void PeerLink::say_hello_locked() {
   nonce_ = options_.secret.empty() ? Bytes{} : draw_nonce();
-  const Introduction own = intake_.own();
+  const Handshake own = intake_.own();
   const bool listed_here = options_.hooks.is_listed_at &&
-                           options_.hooks.is_listed_at(own, peer_.node, host::to_text(place()));
+                           options_.hooks.is_listed_at(own, peer_.node, host::to_text(endpoint()));
   const Bytes hello = wire::encode(PeerHello{.cluster = options_.cluster,
                                              .from = options_.self,
                                              .to = peer_.node,
                                              .founders = options_.founders,
                                              .choices = options_.choices,
-                                             .introduction = own,
+                                             .handshake = own,
                                              .address = options_.address,
                                              .phase = options_.phase,
                                              .advised = options_.advised,
@@ -450,22 +451,22 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   } else if (!options_.secret.empty() && !secret_is_proved(options_.current_secret(), nonce_,
                                                            welcome->proof, welcome_purpose)) {
     failed_ = welcome->refusal.empty() ? Error{std::string{"it"} + lacks_secret} : refusal;
-  } else if (!welcome->refusal.empty() && welcome->introduction.disk == 0) {
+  } else if (!welcome->refusal.empty() && welcome->handshake.disk == 0) {
     // Don't report this welcome to the PeerTable. Otherwise this replica would also stop sending to
     // the node over the connection that the node opened.
     failed_ = refusal;
   } else {
     const PeerTable::Verdict verdict =
-        intake_.on_welcome(peer_.node, place(), welcome->introduction);
+        intake_.on_welcome(peer_.node, endpoint(), welcome->handshake);
     if (options_.hooks.on_welcome) {
-      options_.hooks.on_welcome(intake_.own(), peer_.node, welcome->introduction.disk,
-                                host::to_text(place()));
+      options_.hooks.on_welcome(intake_.own(), peer_.node, welcome->handshake.disk,
+                                host::to_text(endpoint()));
     }
     if (welcome->resp) {
-      intake_.on_resp(peer_.node, welcome->introduction, *welcome->resp);
+      intake_.on_resp(peer_.node, welcome->handshake, *welcome->resp);
     }
-    if (verdict.introduces) {
-      peer_introduction_ = welcome->introduction;
+    if (verdict.delivers_handshake) {
+      peer_handshake_ = welcome->handshake;
     }
     if (!welcome->refusal.empty()) {
       failed_ = refusal;
@@ -499,7 +500,7 @@ void PeerLink::poll_locked() {
   if (core_->calls_in_flight() >= polls_open_max) {
     return;
   }
-  const Bytes poll = wire::encode(intake_.poll_for(peer_.node, place()));
+  const Bytes poll = wire::encode(intake_.poll_for(peer_.node, endpoint()));
   CallResult refusal;
   std::ignore = core_->start(
       now, {.method = peer_poll.id, .metadata = {}, .body = poll},
@@ -522,16 +523,16 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_a
         "replicas run compatible versions"};
     return;
   }
-  const auto refusal = answer->introduction
-                           ? intake_.on_welcome(peer_.node, place(), *answer->introduction).refusal
+  const auto refusal = answer->handshake
+                           ? intake_.on_welcome(peer_.node, endpoint(), *answer->handshake).refusal
                            : std::nullopt;
   is_return_path_ = !answer->frames.empty();
   if (!refusal && answer->clock) {
     options_.on_clock_answer(peer_.node, *answer->clock, asked_at);
     options_.on_clock(peer_.node, *answer->clock);
   }
-  if (!refusal && answer->introduction && answer->resp) {
-    intake_.on_resp(peer_.node, *answer->introduction, *answer->resp);
+  if (!refusal && answer->handshake && answer->resp) {
+    intake_.on_resp(peer_.node, *answer->handshake, *answer->resp);
   }
   if (refusal) {
     failed_ = Error{std::string{*refusal}};

@@ -35,14 +35,14 @@ namespace kv::rpc {
 /// contact() and add_to(). Call everything else from the loop's thread.
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
-  PeerLink(boost::asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
+  PeerLink(boost::asio::io_context& loop, const PeerOptions& options, PeerEndpoints peer,
            PeerIntake& intake, PeerNotice notice);
   PeerLink(const PeerLink&) = delete;
   PeerLink& operator=(const PeerLink&) = delete;
   ~PeerLink() = default;
 
   NodeId peer() const { return peer_.node; }
-  const PeerPlaces& places() const { return peer_; }
+  const PeerEndpoints& endpoints() const { return peer_; }
   bool ready() const { return ready_; }
   PeerContact contact() const;
 
@@ -70,7 +70,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void on_input(std::size_t count);
   void on_timer();
   void deliver_to_intake();
-  const host::Endpoint& place() const { return peer_.at[place_ % peer_.at.size()]; }
+  const host::Endpoint& endpoint() const { return peer_.at[endpoint_index_ % peer_.at.size()]; }
   void check_live_connection(Instant now);
   void fail(const Error& error);
   bool end_if_failed(std::uint64_t generation);
@@ -88,7 +88,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   boost::asio::io_context& loop_;
   const PeerOptions& options_;
-  const PeerPlaces peer_;
+  const PeerEndpoints peer_;
   PeerIntake& intake_;
   const PeerNotice notice_;
 
@@ -103,8 +103,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   Random random_;
   BackOff back_off_;
   State state_ = State::idle;
-  std::size_t place_ = 0;     // the index of the current address in peer_.at
-  std::size_t attempts_ = 0;  // failed attempts at the IP addresses of the current host name
+  std::size_t endpoint_index_ = 0;  // the index of the current address in peer_.at
+  std::size_t attempts_ = 0;        // failed attempts at the IP addresses of the current host name
   std::size_t attempts_when_up_ = 0;
   std::size_t failed_handshakes_ = 0;  // connections in a row that failed before they were ready
   host::SendProgress progress_;
@@ -124,8 +124,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool greeted_ QUINTET_GUARDED_BY(mutex_) = false;         // peer.hello was sent
   Bytes nonce_ QUINTET_GUARDED_BY(mutex_);                  // the nonce in that hello
   std::optional<Error> failed_ QUINTET_GUARDED_BY(mutex_);  // why the connection must close
-  /// The peer's introduction, kept until deliver_to_intake() delivers it.
-  std::optional<Introduction> peer_introduction_ QUINTET_GUARDED_BY(mutex_);
+  /// The peer's handshake, kept until deliver_to_intake() delivers it.
+  std::optional<Handshake> peer_handshake_ QUINTET_GUARDED_BY(mutex_);
   /// The frames from the answers to polls, kept until deliver_to_intake() delivers them.
   std::vector<Bytes> returned_ QUINTET_GUARDED_BY(mutex_);
   Instant poll_at_ QUINTET_GUARDED_BY(mutex_) = never;

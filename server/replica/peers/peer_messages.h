@@ -33,7 +33,7 @@ struct PeerHello {
   std::vector<NodeId> founders;
   /// The flags that must be the same at all replicas. Empty if there are none.
   std::string choices;
-  Introduction introduction;
+  Handshake handshake;
   std::string address;  // the address of the caller's RPC; empty: not given
   std::uint32_t commands = commands_in_hello;
   std::uint32_t phase = 0;  // the caller's phase, 3 to 5
@@ -54,7 +54,7 @@ struct PeerHello {
     visit("to", self.to);
     visit("founders", self.founders);
     visit("choices", self.choices);
-    visit("introduction", self.introduction);
+    visit("introduction", self.handshake);
     visit("address", self.address);
     visit("commands", self.commands);
     visit("phase", self.phase);
@@ -68,7 +68,7 @@ struct PeerHello {
 
 struct PeerWelcome {
   NodeId node;
-  Introduction introduction;
+  Handshake handshake;
   std::string refusal;  // if not empty, the reason why no messages may follow
   std::uint32_t commands = commands_in_hello;
   PeerVersions versions;
@@ -80,7 +80,7 @@ struct PeerWelcome {
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node);
-    visit("introduction", self.introduction);
+    visit("introduction", self.handshake);
     visit("refusal", self.refusal);
     visit("commands", self.commands);
     visit("versions", self.versions);
@@ -100,11 +100,11 @@ inline constexpr std::string_view welcome_purpose = "welcome ";
 inline constexpr const char* lacks_secret =
     " does not know this cluster's secret: give all replicas the same --cluster-secret";
 
-/// Each poll and its answer repeat both introductions, because disks and member lists change while
+/// Each poll and its answer repeat both handshakes, because disks and member lists change while
 /// a connection lasts. They also report both sides' clocks and Redis ports, and any problem that
 /// keeps the caller from writing.
 struct PeerPoll {
-  Introduction introduction;
+  Handshake handshake;
   bool invites = false;  // the caller is adding the called node to its cluster
   NodeId from{};
   ClockReport clock{};
@@ -112,7 +112,7 @@ struct PeerPoll {
   std::optional<RespReport> resp{};
 
   static void fields(auto& self, auto& visit) {
-    visit("introduction", self.introduction);
+    visit("introduction", self.handshake);
     visit("invites", self.invites);
     visit("from", self.from.value);
     visit("clock", self.clock);
@@ -124,13 +124,13 @@ struct PeerPoll {
 };
 
 struct PeerPollAnswer {
-  std::optional<Introduction> introduction;
+  std::optional<Handshake> handshake;
   Bytes frames;  // messages for the caller, as in `peer.messages`
   std::optional<ClockReport> clock{};
   std::optional<RespReport> resp{};  // sent only together with `clock`
 
   static void fields(auto& self, auto& visit) {
-    visit("introduction", self.introduction);
+    visit("introduction", self.handshake);
     visit("frames", self.frames);
     if (!ends_here(self, !self.clock)) {
       visit("clock", self.clock);

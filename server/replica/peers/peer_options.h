@@ -27,11 +27,11 @@ namespace kv::rpc {
 inline constexpr std::size_t peer_message_bytes_max = 8 * 1024 * 1024 - 64;
 
 /// A peer and its possible addresses, in the order in which they are tried.
-struct PeerPlaces {
+struct PeerEndpoints {
   NodeId node;
   std::vector<host::Endpoint> at;  // at least one
 
-  bool operator==(const PeerPlaces&) const = default;
+  bool operator==(const PeerEndpoints&) const = default;
 };
 
 struct PeerCounts {
@@ -44,12 +44,11 @@ struct PeerCounts {
 /// The callbacks of SecondClusterGuard (second_cluster.h). Several threads call them, and each may
 /// be empty.
 struct AddressHooks {
-  std::function<void(const Introduction& own, NodeId node, std::uint64_t disk,
+  std::function<void(const Handshake& own, NodeId node, std::uint64_t disk,
                      const std::string& address)>
       on_welcome;
-  std::function<bool(const Introduction& own, NodeId node, const std::string& address)>
-      is_listed_at;
-  std::function<void(const Introduction& own, const DisksOfCluster& list)> on_listed;
+  std::function<bool(const Handshake& own, NodeId node, const std::string& address)> is_listed_at;
+  std::function<void(const Handshake& own, const DisksOfCluster& list)> on_listed;
 };
 
 struct PeerOptions {
@@ -68,14 +67,14 @@ struct PeerOptions {
   Duration retry_first = std::chrono::milliseconds{5};
   Duration retry_max = std::chrono::milliseconds{150};
   /// The timeout for the peer's machine to accept a connection.
-  Duration connect_patience = std::chrono::milliseconds{500};
-  Duration hello_patience = std::chrono::seconds{2};  // the timeout for the peer's welcome
+  Duration connect_timeout = std::chrono::milliseconds{500};
+  Duration hello_timeout = std::chrono::seconds{2};  // the timeout for the peer's welcome
   /// A connection closes if sent data is not acknowledged for this time. After a partition, a new
   /// connection is ready long before TCP would retry on the old one.
   Duration unacknowledged_max = std::chrono::seconds{2};
   /// Pings are frequent, so that a paused peer is detected within a second (PeerContact::heard).
   KeepAlive::Options keep_alive{.silence_max = std::chrono::milliseconds{200},
-                                .ping_patience = std::chrono::milliseconds{3800}};
+                                .ping_timeout = std::chrono::milliseconds{3800}};
   std::uint64_t seed = 1;
   std::string advised;      // flags that should be the same; a difference only causes a warning
   std::uint32_t phase = 0;  // 3 to 5; if 0, the phases are not compared

@@ -39,7 +39,7 @@ void RpcPeerTransport::send(std::vector<Send>& sends,
 }
 
 void RpcPeerTransport::send_busy(Duration length) {
-  intake_->see_own_turn(length);
+  intake_->record_own_turn(length);
   const Bytes message = wire::encode_link_signal(wire::LinkSignal::busy(length));
   const MutexLock lock{mutex_};
   for (const auto& link : links_) {
@@ -76,16 +76,16 @@ void RpcPeerTransport::meet(const MemberList& list) {
 
 /// Opens a link to each peer that has none, and closes all other links.
 void RpcPeerTransport::update_links() {
-  const std::vector<PeerPlaces> peers = intake_->places();
+  const std::vector<PeerEndpoints> peers = intake_->endpoints();
   const MutexLock lock{mutex_};
   std::erase_if(links_, [&](const std::shared_ptr<PeerLink>& link) {
-    const bool stays = std::ranges::find(peers, link->places()) != peers.end();
+    const bool stays = std::ranges::find(peers, link->endpoints()) != peers.end();
     if (!stays) {
       close_soon(link);
     }
     return !stays;
   });
-  for (const PeerPlaces& peer : peers) {
+  for (const PeerEndpoints& peer : peers) {
     if (link_to(peer.node) == nullptr) {
       links_.push_back(std::make_shared<PeerLink>(loop_, options_, peer, *intake_, notice_));
       if (started_) {

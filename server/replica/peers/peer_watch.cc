@@ -13,7 +13,7 @@ void PeerWatch::start(const host::ReplicaHost& host, std::vector<Advice> first) 
   judges_from_ = now + setup_.silence_max;
   ticker_.start("watch", look_interval, [this, &host, first = std::move(first)]() mutable {
     for (const Advice& advice : std::exchange(first, {})) {
-      tell_(advice);
+      on_advice_(advice);
     }
     guard_.persist();
     look(host);
@@ -27,7 +27,7 @@ void PeerWatch::stop() {
 }
 
 bool PeerWatch::may_judge(Instant now) const {
-  return now - looked_at_.load() < pause_least && now >= judges_from_.load();
+  return now - looked_at_.load() < pause_min && now >= judges_from_.load();
 }
 
 host::Outage PeerWatch::outage(const MemberList& members) const {
@@ -40,14 +40,14 @@ host::Outage PeerWatch::outage(const MemberList& members) const {
 
 void PeerWatch::look(const host::ReplicaHost& host) {
   if (guard_.has_stopped()) {
-    return tell_if_new({"disk", "second_cluster", guard_.why()});
+    return report_if_new({"disk", "second_cluster", guard_.why()});
   }
   if (const auto why = host.ailments().why_distrusted) {
-    return tell_if_new({"data", *why, *why});
+    return report_if_new({"data", *why, *why});
   }
-  tell_if_new({"data", "", "this replica's data is no longer disputed by the other replicas"});
+  report_if_new({"data", "", "this replica's data is no longer disputed by the other replicas"});
   const Instant now = host::run_now();
-  if (now - looked_at_.load() >= pause_least) {
+  if (now - looked_at_.load() >= pause_min) {
     judges_from_ = std::max(judges_from_.load(), now + resume_grace);
   }
   looked_at_ = now;
@@ -56,11 +56,11 @@ void PeerWatch::look(const host::ReplicaHost& host) {
   }
   for (const Advice& advice :
        advice_for(setup_, host.members(), transport_.contacts(), host.healthy(), now)) {
-    tell_if_new(advice);
+    report_if_new(advice);
   }
 }
 
-void PeerWatch::tell_if_new(const Advice& advice) {
+void PeerWatch::report_if_new(const Advice& advice) {
   if (told_.size() >= told_max) {
     told_.clear();
   }
@@ -68,7 +68,7 @@ void PeerWatch::tell_if_new(const Advice& advice) {
   const bool is_new = advice.kind.empty() ? std::erase_if(told_, of_subject) > 0
                                           : told_.emplace(advice.subject, advice.kind).second;
   if (is_new) {
-    tell_(advice);
+    on_advice_(advice);
   }
 }
 

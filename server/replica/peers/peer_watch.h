@@ -21,12 +21,12 @@ namespace kv::rpc {
 class PeerWatch {
  public:
   /// Called on the watch's thread.
-  using Tell = std::function<void(const Advice&)>;
+  using OnAdvice = std::function<void(const Advice&)>;
 
   static constexpr Duration look_interval = std::chrono::milliseconds{100};
   /// A gap this long between two checks means that this process was paused. Its peers then seem
   /// silent although they may be fine, so they get `resume_grace` to answer.
-  static constexpr Duration pause_least = HealthHistory::pause_least;
+  static constexpr Duration pause_min = HealthHistory::pause_min;
   static constexpr Duration resume_grace = std::chrono::milliseconds{300};
   /// The most open problems that the watch remembers as reported. At this limit it forgets them
   /// all, and reports them again.
@@ -35,8 +35,11 @@ class PeerWatch {
   /// `transport` and `guard` must outlive the watch. The watch's thread also writes the guard's
   /// addresses to the disk.
   PeerWatch(ReplicaSetup setup, const RpcPeerTransport& transport, SecondClusterGuard& guard,
-            Tell tell)
-      : setup_(std::move(setup)), transport_(transport), guard_(guard), tell_(std::move(tell)) {}
+            OnAdvice on_advice)
+      : setup_(std::move(setup)),
+        transport_(transport),
+        guard_(guard),
+        on_advice_(std::move(on_advice)) {}
   PeerWatch(const PeerWatch&) = delete;
   PeerWatch& operator=(const PeerWatch&) = delete;
   ~PeerWatch() { stop(); }
@@ -51,18 +54,18 @@ class PeerWatch {
   host::Outage outage(const MemberList& members) const;
   /// Returns the time after the replica's start from which outage() can report missing peers, plus
   /// a margin. Until then, the peers have time to answer.
-  Duration judges_after() const { return setup_.silence_max + pause_least; }
+  Duration judges_after() const { return setup_.silence_max + pause_min; }
   const ReplicaSetup& setup() const { return setup_; }
 
  private:
   void look(const host::ReplicaHost& host);
-  void tell_if_new(const Advice& advice);
+  void report_if_new(const Advice& advice);
   bool may_judge(Instant now) const;
 
   const ReplicaSetup setup_;
   const RpcPeerTransport& transport_;
   SecondClusterGuard& guard_;
-  const Tell tell_;
+  const OnAdvice on_advice_;
   std::atomic<Instant> looked_at_{Instant{}};
   std::atomic<Instant> judges_from_{never};
   /// The subjects and kinds that were reported. Only the watch's thread uses this set.

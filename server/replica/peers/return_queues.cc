@@ -7,7 +7,7 @@
 
 namespace kv::rpc {
 
-void ReturnQueues::hold(Connection connection, Dispatcher::Respond respond, const Introduction& own,
+void ReturnQueues::hold(Connection connection, Dispatcher::Respond respond, const Handshake& own,
                         const std::optional<RespReport>& resp) {
   std::vector<Poll> due;
   {
@@ -83,10 +83,10 @@ void ReturnQueues::take_poll(Queue& queue, std::vector<Poll>& due) {
 
 void ReturnQueues::answer(std::vector<Poll>& due) const {
   for (Poll& poll : due) {
-    PeerPollAnswer answer{.introduction = std::nullopt, .frames = std::move(poll.frames)};
+    PeerPollAnswer answer{.handshake = std::nullopt, .frames = std::move(poll.frames)};
     // After a very large message, the answer has no space left for the other fields.
     if (answer.frames.size() <= peer_batch_bytes_usual) {
-      answer.introduction = std::move(poll.own);
+      answer.handshake = std::move(poll.own);
       answer.clock = own_clock_();
       answer.resp = std::move(poll.resp);
     }

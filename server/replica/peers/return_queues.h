@@ -30,7 +30,7 @@ class ReturnQueues {
 
   /// Keeps a poll open until there are messages for the caller, or until the next poll arrives. The
   /// poll's answer will carry `own` and `resp`.
-  void hold(Connection connection, Dispatcher::Respond respond, const Introduction& own,
+  void hold(Connection connection, Dispatcher::Respond respond, const Handshake& own,
             const std::optional<RespReport>& resp = {});
   /// Queues a message for the next flush() or poll. Returns false if the queue is full.
   bool add(Connection connection, const wire::Frame& frame);
@@ -42,7 +42,7 @@ class ReturnQueues {
  private:
   struct Poll {
     Dispatcher::Respond respond;
-    Introduction own;
+    Handshake own;
     Bytes frames;
     std::optional<RespReport> resp;
   };

@@ -18,7 +18,7 @@ bool majority_stays(const MemberList& list, NodeId self,
   std::size_t voters = 0;
   std::size_t staying = 0;
   for (const Member& member : list.members) {
-    if (member.standing == MemberStanding::voter) {
+    if (member.state == MemberState::voter) {
       ++voters;
       staying += member.node != self && is_connected(member.node) ? 1 : 0;
     }

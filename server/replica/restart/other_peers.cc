@@ -26,8 +26,8 @@ Result<std::optional<std::string>> judge_other_peers(const host::ServerFlags& fl
                                                      const FirstStart& first,
                                                      const MemberList& members) {
   const std::vector<NodeId> named = founders_of(flags);
-  const Introduction& own = members.introduction;
-  if (own.standing != DiskStanding::member && own.list.cluster == 0) {
+  const Handshake& own = members.handshake;
+  if (own.state != DiskMemberState::member && own.list.cluster == 0) {
     return Error{
         fmt::format("{} was first started with --peers of {}, but --peers now has {}: start it "
                     "with the same nodes in --peers as the first time, until this replica is a "

@@ -29,13 +29,13 @@ inline Result<> read_history(ByteView text, std::vector<Operation>& history) {
 }
 
 /// One operation per line, for people. Times count from the first call.
-inline std::string describe(const std::vector<Operation>& piece) {
-  const std::vector<Citation> citations = transformed(piece, [](const Operation& each) {
+inline std::string describe(const std::vector<Operation>& counterexample) {
+  const std::vector<Citation> citations = transformed(counterexample, [](const Operation& each) {
     return Citation{
         .client = std::to_string(each.client), .call = each.call, .returned = each.returned};
   });
   std::string text;
-  for (const std::string& row : rows_of(piece, citations, ProofTimes::from_first_call)) {
+  for (const std::string& row : rows_of(counterexample, citations, ProofTimes::from_first_call)) {
     text += row + "\n";
   }
   return text;

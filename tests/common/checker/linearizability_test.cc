@@ -129,15 +129,15 @@ bool brute_force(const History& history) {
   return explains(history, done, std::nullopt);
 }
 
-/// Both agree, and both call the same piece offending.
+/// Both agree, and both call the same counterexample offending.
 bool check_against_brute_force(const History& history) {
   const CheckResult result = check_history(history);
   const bool linearizable = brute_force(history);
   BOOST_REQUIRE_MESSAGE((result.verdict == Verdict::linearizable) == linearizable,
                         (linearizable ? "is linearizable:\n" : "is not linearizable:\n")
                             << describe(history));
-  BOOST_REQUIRE(result.piece.empty() == linearizable);
-  BOOST_REQUIRE(linearizable || !brute_force(result.piece));
+  BOOST_REQUIRE(result.counterexample.empty() == linearizable);
+  BOOST_REQUIRE(linearizable || !brute_force(result.counterexample));
   return linearizable;
 }
 
@@ -377,7 +377,8 @@ BOOST_AUTO_TEST_CASE(a_long_history_of_a_right_store_is_linearizable_whether_val
   for (const std::uint64_t values : {0U, 5U, 1000U}) {
     const CheckResult result = check_history(
         record({.operations = 30'000, .keys = 10, .values = values, .seed = values + 1}));
-    BOOST_TEST((result.verdict == Verdict::linearizable), result.why << describe(result.piece));
+    BOOST_TEST((result.verdict == Verdict::linearizable),
+               result.why << describe(result.counterexample));
     BOOST_TEST(result.keys == 10U);
   }
 }
@@ -392,9 +393,9 @@ BOOST_AUTO_TEST_CASE(one_stale_read_in_a_long_history_is_found_and_cut_out) {
   history[3'001].value = history[2'990].value;
   const CheckResult result = check_history(history);
   BOOST_TEST((result.verdict == Verdict::not_linearizable));
-  BOOST_REQUIRE(result.piece.size() == 3U);
-  BOOST_TEST((result.piece[0] == history[2'990]));
-  BOOST_TEST((result.piece[2] == history[3'001]));
+  BOOST_REQUIRE(result.counterexample.size() == 3U);
+  BOOST_TEST((result.counterexample[0] == history[2'990]));
+  BOOST_TEST((result.counterexample[2] == history[3'001]));
 }
 
 BOOST_AUTO_TEST_CASE(a_wrong_read_among_repeated_values_and_unknown_writes_is_cut_out_alone) {
@@ -403,10 +404,10 @@ BOOST_AUTO_TEST_CASE(a_wrong_read_among_repeated_values_and_unknown_writes_is_cu
   wrong.key = "k3";
   history.push_back(wrong);
   const CheckResult result = check_history(history);
-  BOOST_TEST((result.piece == History{wrong}), describe(result.piece));
+  BOOST_TEST((result.counterexample == History{wrong}), describe(result.counterexample));
 }
 
-BOOST_AUTO_TEST_CASE(a_piece_shows_where_the_value_of_a_stale_read_came_from) {
+BOOST_AUTO_TEST_CASE(a_counterexample_shows_where_the_value_of_a_stale_read_came_from) {
   History history;
   for (std::int64_t now = 0; now < 3'000; now += 3) {
     history.push_back(put(now % 2 == 0 ? "even" : "odd", {now, now + 1}));
@@ -415,17 +416,19 @@ BOOST_AUTO_TEST_CASE(a_piece_shows_where_the_value_of_a_stale_read_came_from) {
   history.push_back(get("odd", {3'002, 3'003}));
   const CheckResult result = check_history(history);
   const std::size_t end = history.size();
-  BOOST_TEST((result.piece == History{history[end - 3], history[end - 2], history[end - 1]}),
-             describe(result.piece));
+  BOOST_TEST(
+      (result.counterexample == History{history[end - 3], history[end - 2], history[end - 1]}),
+      describe(result.counterexample));
 }
 
-BOOST_AUTO_TEST_CASE(the_piece_holds_nothing_that_is_not_needed) {
+BOOST_AUTO_TEST_CASE(the_counterexample_holds_nothing_that_is_not_needed) {
   const History history = {
       put("x", {0, 1}),  get("x", {2, 3}), put("a", {4, 5}),                    //
       get("a", {6, 7}),  put("b", {8, 9}), put("z", {8, 20}, Status::unknown),  //
       get("a", {10, 11})};
   const CheckResult result = check_history(history);
-  BOOST_TEST((result.piece == History{history[2], history[4], history[6]}), describe(result.piece));
+  BOOST_TEST((result.counterexample == History{history[2], history[4], history[6]}),
+             describe(result.counterexample));
 }
 
 BOOST_AUTO_TEST_CASE(each_key_is_explained_alone) {
@@ -457,12 +460,13 @@ BOOST_AUTO_TEST_CASE(a_search_that_meets_its_limit_cannot_tell) {
   BOOST_TEST((check_history(crowd).verdict == Verdict::cannot_tell));
 }
 
-BOOST_AUTO_TEST_CASE(a_piece_is_told_one_operation_a_line_with_times_from_the_first_call) {
+BOOST_AUTO_TEST_CASE(
+    a_counterexample_is_printed_one_operation_a_line_with_times_from_the_first_call) {
   Operation write = put("a b", {5'000, 6'500});
   write.client = 7;
-  const History piece = {write, cas("x", "y", {6'000, 0}, Status::unknown),
-                         get("old", {7'000, 9'000})};
-  BOOST_TEST(describe(piece) ==
+  const History counterexample = {write, cas("x", "y", {6'000, 0}, Status::unknown),
+                                  get("old", {7'000, 9'000})};
+  BOOST_TEST(describe(counterexample) ==
              "       0.000 ..        1.500 us  client 7    put k \"a b\"  -> ok\n"
              "       1.000 ..            ? us  client 0    cas k x y    -> unknown\n"
              "       2.000 ..        4.000 us  client 0    get k        -> ok old\n");

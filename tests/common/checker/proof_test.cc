@@ -39,7 +39,7 @@ Operation swapped(std::int64_t at, std::string old, std::string value, Status re
 Proof proof_of(const std::vector<Operation>& history) {
   const CheckResult result = check_history(history);
   BOOST_REQUIRE(result.verdict == Verdict::not_linearizable);
-  return prove(history, result.piece);
+  return prove(history, result.counterexample);
 }
 
 void expect_reason(const std::vector<Operation>& history, std::size_t line,
@@ -134,7 +134,7 @@ BOOST_AUTO_TEST_CASE(the_wrong_answer_is_the_first_that_the_whole_history_cannot
       continue;
     }
     ++proofs;
-    const Proof proof = prove(history, result.piece);
+    const Proof proof = prove(history, result.counterexample);
     const HistoryTime at = proof.operations.at(proof.wrong).returned;
     const HistoryTime before = at - std::chrono::nanoseconds{1};
     BOOST_REQUIRE_MESSAGE(check_history(known_at(history, at)).verdict == Verdict::not_linearizable,

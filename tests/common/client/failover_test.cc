@@ -70,7 +70,7 @@ struct ServerList : EventSink {
         Failover::Options{.name = "list", .now = [this] { return time; }, .pause = pause}, *this);
   }
   void event(Level, std::string_view) override {}
-  void tell(std::string_view text) override { told += text; }
+  void report(std::string_view text) override { told += text; }
 
   CallResult call(Verb verb) const {
     Command command;

@@ -109,8 +109,8 @@ class Talk : public Owner {
       });
     };
   }
-  bool may_go_on() override { return true; }
-  bool has_room() override { return true; }
+  bool may_continue() override { return true; }
+  bool has_output_space() override { return true; }
   void malformed(std::size_t) override { ++malformed_requests; }
 
   WorldStore& store;
@@ -122,7 +122,7 @@ class Talk : public Owner {
   int malformed_requests = 0;
 };
 
-/// What a new client is answered, in pieces of `step` bytes.
+/// What a new client is answered, in chunks of `step` bytes.
 template <typename World>
 std::string answers_to(ByteView requests, std::size_t step, bool is_near) {
   World world;

@@ -74,8 +74,8 @@ class PlayedReplica final : public Service, private Owner {
  private:
   Runner& runner() override { return runner_; }
   Done later() override { return {}; }
-  bool may_go_on() override { return true; }
-  bool has_room() override { return output_.size() < 100'000; }
+  bool may_continue() override { return true; }
+  bool has_output_space() override { return output_.size() < 100'000; }
   void malformed(std::size_t) override {}
 
   Revision revision_ = 1;

@@ -18,11 +18,11 @@ namespace {
 constexpr std::uint64_t little_work = Budget::front_door_work_max / 100;
 
 /// Its answer or its refusal, if so many units are left.
-std::string eval_with(std::uint64_t room, const std::string& script) {
+std::string eval_with(std::uint64_t work_left, const std::string& script) {
   Store store;
   Budget budget = Budget::of_front_door();
-  budget.spend(Budget::front_door_work_max - room);
-  Workspace items{store, store.basis(), Workspace::Place::door};
+  budget.spend(Budget::front_door_work_max - work_left);
+  Workspace items{store, store.basis(), Workspace::Location::door};
   items.begin(budget);
   Bytes answer;
   wire::RespWriter out{answer};

@@ -13,7 +13,7 @@ namespace {
 using Words = std::vector<std::string>;
 using Found = RespReader::Found;
 
-/// The words of every request in `bytes`, which come in pieces of `step` bytes; after a broken one
+/// The words of every request in `bytes`, which come in chunks of `step` bytes; after a broken one
 /// the reason.
 std::vector<Words> read_all(ByteView bytes, std::size_t step, const RespLimits& limits = {}) {
   std::vector<Words> requests;
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(all_words_together_have_a_limit) {
               std::vector<Words>{{"broken", "too big a request"}}));
 }
 
-BOOST_AUTO_TEST_CASE(a_long_request_is_skipped_unbuffered_in_pieces_of_any_size) {
+BOOST_AUTO_TEST_CASE(a_long_request_is_skipped_unbuffered_in_chunks_of_any_size) {
   const RespLimits limits{.bytes = 30, .skips = true};
   const std::string word = "$100\r\n" + std::string(100, '\n') + "\r\n";
   const std::string input =

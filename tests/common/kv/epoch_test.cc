@@ -6,7 +6,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/store.h"
 
 namespace kv {
@@ -23,12 +23,12 @@ ReplyView put_in(Store& store, std::uint64_t now_ms, FeatureLevel level = newest
 }
 
 std::vector<Bytes> snapshot_of(Store& store) {
-  std::vector<Bytes> pieces;
+  std::vector<Bytes> chunks;
   store.begin_snapshot();
-  for (Bytes piece; store.next_snapshot_piece(piece, 4096);) {
-    pieces.push_back(piece);
+  for (Bytes chunk; store.next_snapshot_piece(chunk, 4096);) {
+    chunks.push_back(chunk);
   }
-  return pieces;
+  return chunks;
 }
 
 }  // namespace
@@ -43,8 +43,8 @@ BOOST_AUTO_TEST_CASE(a_new_store_counts_from_the_time_of_its_first_write) {
 
 BOOST_AUTO_TEST_CASE(a_clock_in_1970_makes_it_jump_only_once) {
   Store store;
-  BOOST_TEST(put_in(store, 5000).revision == epoch_least + 1);
-  BOOST_TEST(put_in(store, founded_ms).revision == epoch_least + 2);
+  BOOST_TEST(put_in(store, 5000).revision == epoch_min + 1);
+  BOOST_TEST(put_in(store, founded_ms).revision == epoch_min + 2);
 }
 
 BOOST_AUTO_TEST_CASE(the_revisions_of_the_first_level_stay_its_own_also_in_a_snapshot) {
@@ -52,8 +52,8 @@ BOOST_AUTO_TEST_CASE(the_revisions_of_the_first_level_stay_its_own_also_in_a_sna
   BOOST_TEST(put_in(store, founded_ms, first_feature_level).revision == 2U);
   BOOST_TEST(put_in(store, founded_ms).revision == epoch_at(founded_ms) + 1);
   Store copy;
-  for (const Bytes& piece : snapshot_of(store)) {
-    BOOST_REQUIRE(copy.restore_piece(piece));
+  for (const Bytes& chunk : snapshot_of(store)) {
+    BOOST_REQUIRE(copy.restore_chunk(chunk));
   }
   const SkippedRevisions skipped = copy.basis().skipped;
   BOOST_TEST((!skipped.contains(2) && skipped.contains(3)));
@@ -72,8 +72,8 @@ BOOST_AUTO_TEST_CASE(by_the_rules_of_0_3_0_a_snapshot_ends_with_the_real_state) 
     return Erasures{}.decode(state);
   };
   const auto pass_entry = [](ByteView, ByteView, Revision) {};
-  for (const Bytes& piece : snapshot_of(store)) {
-    BOOST_TEST(read_snapshot_piece(piece, pass_entry, read_state));
+  for (const Bytes& chunk : snapshot_of(store)) {
+    BOOST_TEST(read_snapshot_chunk(chunk, pass_entry, read_state));
   }
   BOOST_TEST(time_ms == founded_ms);
   BOOST_TEST(revision == store.revision());
@@ -84,7 +84,7 @@ BOOST_AUTO_TEST_CASE(what_other_coordinators_have_planned_is_never_skipped) {
   Store store;
   for (const Revision revision :
        {Revision{5}, epoch_at(founded_ms + 3) + 1, earlier, Revision{7}}) {
-    store.see_planned(revision);
+    store.on_planned_revision(revision);
   }
   BOOST_TEST(store.basis().skipped.from == 7U);
   BOOST_TEST(store.basis().skipped.to == earlier);

@@ -64,7 +64,7 @@ struct ClusterOptions {
   /// The messages of a turn that don't wait for its records overtake those that do.
   bool early_sends_first = false;
   /// If set, a replica that starts exchanges these with all that run, as when connections begin.
-  std::function<Introduction(const Replica&)> introduction_of;
+  std::function<Handshake(const Replica&)> handshake_of;
 };
 
 class ReplicaCluster {
@@ -148,8 +148,8 @@ class ReplicaCluster {
   void drop_mail();
   /// Adds a message to those in flight, as if the network had kept or repeated it.
   void inject(Mail mail);
-  /// Needs ClusterOptions::introduction_of.
-  void introduce(NodeNumber from, NodeNumber to);
+  /// Needs ClusterOptions::handshake_of.
+  void send_handshake(NodeNumber from, NodeNumber to);
   /// Delivers or loses the first message in flight. There must be one.
   void deliver_one();
   /// Delivers until no message is left that has arrived. No time passes.

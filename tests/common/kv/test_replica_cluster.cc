@@ -2,7 +2,7 @@
 #include <stdexcept>
 
 #include "common/kv/roles.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "tests/common/kv/replica_cluster.h"
 
 namespace kv::test {
@@ -51,9 +51,9 @@ void ReplicaCluster::start_with(NodeNumber id, std::unique_ptr<Replica> replica)
   starting.replica->start(clock(id), out);
   carry_out(id, out);
   for (const auto& [other, its] : nodes_) {
-    if (options_.introduction_of && other != id && up(other)) {
-      introduce(id, other);
-      introduce(other, id);
+    if (options_.handshake_of && other != id && up(other)) {
+      send_handshake(id, other);
+      send_handshake(other, id);
     }
   }
 }
@@ -143,16 +143,16 @@ void ReplicaCluster::drop_mail() {
 
 void ReplicaCluster::inject(Mail mail) {
   mail.arrives_at = now_ + (mail.from == mail.to ? Duration{} : options_.latency);
-  auto place = mail_.end();
-  while (place != mail_.begin() && std::prev(place)->arrives_at > mail.arrives_at) {
-    --place;
+  auto position = mail_.end();
+  while (position != mail_.begin() && std::prev(position)->arrives_at > mail.arrives_at) {
+    --position;
   }
-  mail_.insert(place, std::move(mail));
+  mail_.insert(position, std::move(mail));
 }
 
-void ReplicaCluster::introduce(NodeNumber from, NodeNumber to) {
-  const Introduction introduction = options_.introduction_of(replica_as<Replica>(from));
-  inject({from, to, wire::encode_introduction(introduction)});
+void ReplicaCluster::send_handshake(NodeNumber from, NodeNumber to) {
+  const Handshake handshake = options_.handshake_of(replica_as<Replica>(from));
+  inject({from, to, wire::encode_handshake(handshake)});
 }
 
 void ReplicaCluster::send(Mail mail) {

@@ -45,7 +45,8 @@ BOOST_AUTO_TEST_CASE(lines_longer_than_a_pipe_keeps_together_arrive_whole_from_s
   BOOST_REQUIRE(::pipe2(ends, O_CLOEXEC) == 0);
   const Descriptor reading{ends[0]};
   Descriptor writing{ends[1]};
-  ::fcntl(writing.number(), F_SETPIPE_SZ, PIPE_BUF);  // so that every long line waits for room
+  ::fcntl(writing.number(), F_SETPIPE_SZ,
+          PIPE_BUF);  // so that every long line waits for buffer space
   std::vector<pid_t> writers;
   for (const char letter : {'a', 'b', 'c'}) {
     writers.push_back(start_line_writer(writing.number(), letter));

@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(a_replica_whose_load_began_later_has_a_sample_whenever_the_
 BOOST_AUTO_TEST_CASE(the_notices_count_every_skipped_line_and_a_pause_ends_the_sample) {
   SampledLog log;
   log.load(Level::info, seconds{20});
-  log.now += LogSample::pause_least;
+  log.now += LogSample::pause_min;
   BOOST_TEST(log.offer(Level::debug, "event=send"), "any line brings the last notice");
   BOOST_TEST(log.offer(Level::info, "event=request op=c.2"));
   BOOST_TEST_REQUIRE(log.notices.size() % 2 == 0U);

@@ -330,7 +330,7 @@ BOOST_AUTO_TEST_CASE(more_batches_than_the_ring_holds_are_dropped_not_waited_for
   BOOST_TEST_REQUIRE(mkfifo(path.c_str(), 0600) == 0);
   const int reader = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   const CapturedErrors errors{folder.file("errors")};
-  const auto log = open_log({.path = path, .close_patience = Duration::zero()});
+  const auto log = open_log({.path = path, .close_timeout = Duration::zero()});
   LogWriter writer{*log};
   const std::string fields(200, 'x');
   for (std::size_t batch = 0; batch < 2 * Log::pending_batches_max; ++batch) {
@@ -382,7 +382,7 @@ BOOST_AUTO_TEST_CASE(a_pipe_that_nobody_reads_does_not_hold_up_the_end) {
   const int reader = open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   {
     const CapturedErrors errors{folder.file("errors")};
-    const auto log = open_log({.path = path, .close_patience = Duration::zero()});
+    const auto log = open_log({.path = path, .close_timeout = Duration::zero()});
     {
       LogWriter writer{*log};
       for (int line = 0; line < 4'000; ++line) {

@@ -17,12 +17,12 @@ constexpr DataDigest theirs{.index = 9, .checksum = 2};
 /// Node 1 in a cluster of five voters. Each disk's ID is the number of its node.
 struct AuditedNode {
   AuditedNode() {
-    members.feature_level = members.introduction.feature_level_max = third_feature_level;
-    members.introduction.standing = DiskStanding::member;
-    members.introduction.list.cluster = audited_cluster;
+    members.feature_level = members.handshake.feature_level_max = third_feature_level;
+    members.handshake.state = DiskMemberState::member;
+    members.handshake.list.cluster = audited_cluster;
     for (std::uint32_t node = 1; node <= 5; ++node) {
       members.members.push_back({.node = {node}});
-      members.introduction.list.members.push_back({.node = {node}, .disk = node});
+      members.handshake.list.members.push_back({.node = {node}, .disk = node});
     }
     audit.meet(members);
   }
@@ -57,7 +57,7 @@ BOOST_FIXTURE_TEST_CASE(a_replica_is_damaged_only_if_a_majority_agrees_on_other_
 
 // Node 2 is a learner, node 3 reports with a wrong disk ID, and node 4 with a wrong cluster ID.
 BOOST_FIXTURE_TEST_CASE(only_checksums_from_the_known_voters_of_this_cluster_count, AuditedNode) {
-  members.members[1].standing = MemberStanding::learner;
+  members.members[1].state = MemberState::learner;
   audit.meet(members);
   hear(2, theirs);
   audit.on_report(now, {3}, {.cluster = audited_cluster, .disk = 33, .digests = {theirs}});
@@ -89,7 +89,7 @@ BOOST_FIXTURE_TEST_CASE(a_dispute_over_data_ends_when_the_disagreeing_peer_gets_
                         AuditedNode) {
   hear(2, theirs);
   BOOST_TEST(is(DataVerdict::disputed));
-  members.introduction.list.members[1].disk = 22;
+  members.handshake.list.members[1].disk = 22;
   audit.meet(members);
   now += DataAudit::unconfirmed_max;
   BOOST_TEST(is(DataVerdict::sound));

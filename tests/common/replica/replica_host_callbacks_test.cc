@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(the_host_fails_when_a_function_in_its_options_throws) {
 }
 
 BOOST_AUTO_TEST_CASE(a_write_succeeds_when_all_timeouts_are_the_maximum_duration) {
-  options.patience = options.drain_patience = options.full_retry = Duration::max();
+  options.request_timeout = options.drain_timeout = options.full_retry = Duration::max();
   BOOST_REQUIRE(start());
   std::future<Reply> reply = running.submit(put("a", "1"));
   running.host->stop();

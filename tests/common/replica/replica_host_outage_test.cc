@@ -22,8 +22,8 @@ struct HostInOutage {
       given.release();
     };
     auto options = running.options();
-    options.patience = std::chrono::hours{1};
-    options.drain_patience = {};
+    options.request_timeout = std::chrono::hours{1};
+    options.drain_timeout = {};
     options.outage_ask_again = std::chrono::milliseconds{1};
     options.serving = [](const Replica&) { return false; };
     options.outage = [this, refuses](const MemberList&) {
@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(commands_wait_in_order_until_a_new_cluster_knows_its_featur
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = std::chrono::hours{1};
+  options.request_timeout = std::chrono::hours{1};
   BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
   auto write = running.submit(put("a", "v"));
   auto read = running.submit(get("b"));
@@ -135,7 +135,7 @@ BOOST_AUTO_TEST_CASE(a_command_that_waits_too_long_for_the_first_member_list_get
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = std::chrono::milliseconds{1};
+  options.request_timeout = std::chrono::milliseconds{1};
   BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
   const Reply reply = running.ask(put("a", "v"));
   BOOST_TEST((reply.status == Status::unavailable));
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(an_outage_refuses_a_command_that_waits_for_the_first_member
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = std::chrono::hours{1};
+  options.request_timeout = std::chrono::hours{1};
   options.outage_ask_again = std::chrono::milliseconds{1};
   options.serving = [](const Replica&) { return false; };
   const auto is_missing = std::make_shared<std::atomic<bool>>(false);

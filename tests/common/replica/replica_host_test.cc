@@ -54,24 +54,24 @@ void check_values(Running& running, const std::vector<std::string>& values) {
 class ReplicaWithMembers : public ScriptedReplica, public Members {
  public:
   MemberList members() const override {
-    return {.members = {}, .introduction = {.disk = 7, .list = {.cluster = 5, .members = {}}}};
+    return {.members = {}, .handshake = {.disk = 7, .list = {.cluster = 5, .members = {}}}};
   }
   std::uint64_t members_version() const override { return 1; }
   void change_members(Instant, RequestId, const MemberChange&, Effects&) override {}
 };
 
-/// A transport that records which Introduction (the handshake with the cluster's ID) it had been
+/// A transport that records which Handshake (with the cluster's ID) it had been
 /// given when start() was called.
-class TransportThatIntroduces : public host::PeerTransport {
+class TransportWithHandshake : public host::PeerTransport {
  public:
-  void start(OnMessages) override { introduced_with = introduction; }
+  void start(OnMessages) override { handshake_at_start = handshake; }
   void send(std::vector<Send>& sends, std::uint64_t) override { sends.clear(); }
-  void meet(const MemberList& list) override { introduction = list.introduction; }
+  void meet(const MemberList& list) override { handshake = list.handshake; }
   bool connected(NodeId) const override { return false; }
   void stop() override {}
 
-  Introduction introduction;
-  std::optional<Introduction> introduced_with;
+  Handshake handshake;
+  std::optional<Handshake> handshake_at_start;
 };
 
 }  // namespace
@@ -83,11 +83,11 @@ BOOST_AUTO_TEST_SUITE(host_replica_host)
 BOOST_AUTO_TEST_CASE(the_transport_is_given_the_cluster_id_before_it_opens_any_connection) {
   MemoryDisk disk;
   Running running{disk};
-  running.transport = std::make_unique<TransportThatIntroduces>();
+  running.transport = std::make_unique<TransportWithHandshake>();
   BOOST_REQUIRE(running.start(std::make_unique<ReplicaWithMembers>(), running.options()));
-  const auto& transport = static_cast<const TransportThatIntroduces&>(*running.transport);
-  BOOST_REQUIRE(transport.introduced_with.has_value());
-  BOOST_TEST(transport.introduced_with->list.cluster == 5U);
+  const auto& transport = static_cast<const TransportWithHandshake&>(*running.transport);
+  BOOST_REQUIRE(transport.handshake_at_start.has_value());
+  BOOST_TEST(transport.handshake_at_start->list.cluster == 5U);
 }
 
 BOOST_AUTO_TEST_CASE(a_command_is_executed_and_answered) {
@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = std::chrono::milliseconds{1};
+  options.request_timeout = std::chrono::milliseconds{1};
   BOOST_REQUIRE(running.start(std::make_unique<ScriptedReplica>(), std::move(options)));
   BOOST_TEST((running.ask(put("k", "v")).status == Status::unknown));
 }
@@ -243,7 +243,7 @@ BOOST_AUTO_TEST_CASE(an_answer_from_the_replica_after_the_timeout_is_ignored) {
     }
   };
   auto options = running.options();
-  options.patience = std::chrono::milliseconds{20};
+  options.request_timeout = std::chrono::milliseconds{20};
   BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
   BOOST_TEST((running.ask(put("k", "v")).status == Status::unknown));
   // A second answer to the first request would throw, because its promise is already set.
@@ -257,7 +257,7 @@ BOOST_AUTO_TEST_CASE(
   Running running{disk};
   auto options = running.options();
   options.requests_max = 3;
-  options.drain_patience = std::chrono::milliseconds{1};
+  options.drain_timeout = std::chrono::milliseconds{1};
   BOOST_REQUIRE(running.start(std::make_unique<ScriptedReplica>(), std::move(options)));
   std::vector<std::future<Reply>> waiting;
   for (int i = 0; i < 3; ++i) {
@@ -394,7 +394,7 @@ BOOST_AUTO_TEST_CASE(after_a_disk_sync_has_failed_no_request_succeeds) {
   Running running{disk};
   auto options = running.options();
   // Make the timeouts so long that no answer can come from them.
-  options.patience = options.drain_patience = std::chrono::hours{1};
+  options.request_timeout = options.drain_timeout = std::chrono::hours{1};
   BOOST_REQUIRE(running.start(std::make_unique<sim::JournalingReplica>(), std::move(options)));
   running.ask(put("k", "v"));
   disk.fail_next_sync();

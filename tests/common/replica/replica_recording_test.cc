@@ -24,7 +24,7 @@ template <typename Kind, typename Options>
 Make made_of(Options options) {
   return [options](NodeId self, std::vector<NodeId> nodes, std::uint64_t seed) mutable {
     options.seed = seed;
-    options.note_level = Level::debug;
+    options.log_level = Level::debug;
     return std::make_unique<Kind>(self, std::move(nodes), options);
   };
 }

@@ -40,7 +40,7 @@ Command get(const std::string& key) {
 }
 
 /// A RequestQueue with its OpenRequests and a manual clock.
-struct World final : HostDriver {
+struct World final : LoopEnvironment {
   void reserve(const std::string& key, std::uint64_t holder, std::uint64_t lives_ms) {
     std::vector<ChangeBatch> batches{{.turns = {{key, holder, lives_ms}}}};
     queue.take_reservations(batches, time);
@@ -95,7 +95,7 @@ struct World final : HostDriver {
   Instant due() const { return queue.due(time, host); }
 
   Instant now() const override { return time; }
-  void note(Level, std::string_view) override {}
+  void log_event(Level, std::string_view) override {}
   void send(std::vector<Send>&) override {}
   void answer(RequestId id, const Reply& reply, const Service::Done&) override {
     replies[id] = reply;

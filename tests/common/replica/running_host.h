@@ -41,7 +41,7 @@ class ScriptedReplica : public Replica {
     on_request(id, command, out);
   }
   void tick(Instant, Effects& out) override { on_tick(out); }
-  void see_room(bool has_space) override { on_space(has_space); }
+  void set_has_space(bool has_space) override { on_space(has_space); }
   Instant wake_at() const override { return wakes_at; }
   bool begin_snapshot() override { return on_begin_snapshot(); }
   Bytes next_snapshot_piece() override { return {}; }

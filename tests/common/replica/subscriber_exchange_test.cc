@@ -9,7 +9,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/link_signal.h"
 
 namespace kv::host {
@@ -135,7 +135,7 @@ BOOST_AUTO_TEST_CASE(all_peers_know_a_changed_subscriber_count_after_one_round_t
 
 BOOST_AUTO_TEST_CASE(replicas_exchange_no_subscriber_counts_while_no_client_is_subscribed) {
   Exchanges all;
-  all.post(1, 2, wire::encode_introduction({}));
+  all.post(1, 2, wire::encode_handshake({}));
   all.run(1s);
   BOOST_TEST(all.sent == 0U);
   all.add(1, "c");
@@ -220,8 +220,8 @@ BOOST_AUTO_TEST_CASE(
   all.add(3, "old");
   all.run(10ms);
   all.start(3);
-  all.post(3, 1, wire::encode_introduction({}));
-  all.post(3, 2, wire::encode_introduction({}));
+  all.post(3, 1, wire::encode_handshake({}));
+  all.post(3, 2, wire::encode_handshake({}));
   all.run(10ms);
   BOOST_TEST(all[3].subscribers("c") == 1U);
   BOOST_TEST(all[1].subscribers("old") + all[2].subscribers("old") == 0U);
@@ -267,12 +267,12 @@ BOOST_AUTO_TEST_CASE(unsubscribed_channels_free_their_memory_even_while_a_peer_i
   all.frozen = {3};
   all.remove(1, "c");
   all.run(10ms);
-  BOOST_TEST(!all[1].has_room(SubscriberCounts::own_bytes_max));
+  BOOST_TEST(!all[1].has_budget_for(SubscriberCounts::own_bytes_max));
   all.run(4s);
   all.add(1, "d");
   all.remove(1, "d");
   all.confirm(1);
-  BOOST_TEST(all[1].has_room(SubscriberCounts::own_bytes_max));
+  BOOST_TEST(all[1].has_budget_for(SubscriberCounts::own_bytes_max));
 }
 
 BOOST_AUTO_TEST_CASE(

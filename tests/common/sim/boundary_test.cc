@@ -20,7 +20,7 @@ class SelfSender final : public Replica {
  public:
   SelfSender(NodeId self, bool refuses) : self_(self), refuses_(refuses) {}
 
-  void restore(ByteView piece) override { inner_.restore(piece); }
+  void restore(ByteView chunk) override { inner_.restore(chunk); }
   void recover(ByteView record) override { inner_.recover(record); }
   void start(Instant now, Effects& out) override { inner_.start(now, out); }
 

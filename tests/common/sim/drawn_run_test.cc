@@ -60,7 +60,7 @@ BOOST_AUTO_TEST_CASE(the_seeds_cover_all_feature_pairs_and_all_single_workloads)
 
 BOOST_AUTO_TEST_CASE(most_random_runs_use_the_default_settings_of_a_real_server) {
   const auto has_defaults = [](const sim::DrawnRun& run) {
-    return run.scenario.disk.snapshot_least > 0 &&
+    return run.scenario.disk.snapshot_min > 0 &&
            run.scenario.host.compares_every == host::audit_interval &&
            run.features.has(Feature::apart);
   };

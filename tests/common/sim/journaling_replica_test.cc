@@ -57,9 +57,9 @@ BOOST_AUTO_TEST_CASE(a_snapshot_and_the_later_records_rebuild_the_state) {
   out.clear();
   ask(first, put("k", "2", 2), out);
   sim::JournalingReplica second;
-  for (Bytes piece = first.next_snapshot_piece(); !piece.empty();
-       piece = first.next_snapshot_piece()) {
-    second.restore(piece);
+  for (Bytes chunk = first.next_snapshot_piece(); !chunk.empty();
+       chunk = first.next_snapshot_piece()) {
+    second.restore(chunk);
   }
   BOOST_TEST(get(second, "k").value == "1");
   second.recover(out.records.front());

@@ -27,7 +27,7 @@ struct Machine final : storage::DiskDriver {
   explicit Machine(std::uint64_t seed = 1) : random(seed) {}
 
   void wake(storage::DiskJob /*job*/) override {}
-  void tell_progress(bool /*at_rest*/) override {}
+  void report_progress(bool /*at_rest*/) override {}
   void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
 
   /// Opens and recovers the files. Returns how many torn bytes the recovery dropped.
@@ -54,7 +54,7 @@ struct Machine final : storage::DiskDriver {
     ledger.begin_recovery();
     const auto recovery = journal->recover(from, [this](ByteView record) {
       records.emplace_back(record);
-      ledger.see_recovered(record);
+      ledger.on_recovered(record);
     });
     if (!recovery) {
       return recovery.error();
@@ -83,7 +83,7 @@ struct Machine final : storage::DiskDriver {
     for (; batches > 0; --batches) {
       std::vector<Bytes> batch{std::to_string(journal->next_record()), Bytes(bytes, 'x')};
       for (const Bytes& record : batch) {
-        ledger.see_appended(record);
+        ledger.on_appended(record);
       }
       journal->append(batch);
       if (!sync_all()) {
@@ -101,7 +101,7 @@ struct Machine final : storage::DiskDriver {
       } else if (step == DiskStep::idle) {
         step = journal->prepare_segments();
       }
-      ledger.see_synced(journal->durable_records());
+      ledger.set_synced(journal->durable_records());
       if (step != DiskStep::done) {
         return false;
       }
@@ -168,7 +168,8 @@ bool has_lost_batches_of_version_1(Disk& disk, const std::vector<std::string>& s
   while (first.next()) {
   }
   const wire::SegmentReader second{disk.read(segments.at(1))};
-  return first.header()->version == 1 && first.end().place.record < second.header()->start.record;
+  return first.header()->version == 1 &&
+         first.end().position.record < second.header()->start.record;
 }
 
 }  // namespace

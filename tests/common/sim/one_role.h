@@ -14,7 +14,7 @@ namespace kv {
 /// state, and refuses all requests.
 class OneRole final : public Replica, public Roles {
  public:
-  void restore(ByteView piece) override { keeper_->restore(piece); }
+  void restore(ByteView chunk) override { keeper_->restore(chunk); }
   void recover(ByteView record) override { keeper_->recover(record); }
   void start(Instant now, Effects& out) override { keeper_->start(now, out); }
   void receive(Instant, NodeId, ByteView, Effects&) override {}
@@ -31,11 +31,11 @@ class OneRole final : public Replica, public Roles {
     return keeper_ && (snapshot_source_ = keeper_)->begin_snapshot();
   }
   Bytes next_snapshot_piece() override {
-    Bytes piece = snapshot_source_->next_snapshot_piece();
-    if (piece.empty()) {
+    Bytes chunk = snapshot_source_->next_snapshot_piece();
+    if (chunk.empty()) {
       snapshot_source_.reset();
     }
-    return piece;
+    return chunk;
   }
   void check_invariants() const override {}
 
@@ -46,7 +46,7 @@ class OneRole final : public Replica, public Roles {
     keeper_.reset();
     ++deaths;
   }
-  void restore_role(std::string_view, ByteView piece) override { fresh().restore(piece); }
+  void restore_role(std::string_view, ByteView chunk) override { fresh().restore(chunk); }
   void recover_role(std::string_view, ByteView record) override { fresh().recover(record); }
   void start_role(std::string_view, Instant now, Effects& out) override {
     fresh().start(now, out);

@@ -26,7 +26,7 @@ struct OperatedRun {
 /// members.
 OperatedRun run_operated(const std::string& faults) {
   std::uint64_t seed = 1;
-  while (sim::draw_habits(3, seed).members_least < 3 || sim::draw_habits(3, seed).founders < 3) {
+  while (sim::draw_habits(3, seed).members_min < 3 || sim::draw_habits(3, seed).founders < 3) {
     ++seed;
   }
   const auto parsed =

@@ -30,7 +30,7 @@ class Flawed final : public Replica {
  public:
   explicit Flawed(Flaw flaw) : flaw_(flaw) {}
 
-  void restore(ByteView piece) override { inner_.restore(piece); }
+  void restore(ByteView chunk) override { inner_.restore(chunk); }
   void recover(ByteView record) override {
     recovered_ = true;
     inner_.recover(record);

@@ -13,7 +13,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/sim/journaling_replica.h"
 #include "common/sim/machine/mounted_disk.h"
 #include "common/storage/capped_disk.h"
@@ -26,13 +26,13 @@ inline constexpr std::uint64_t scaled_mib = 16 * 1024;
 /// A write of a value of this size takes 1/64 MiB of the journal. Sizes are divided by 64 here, so
 /// that stands for one MiB on a real server.
 inline constexpr std::size_t long_value = 15'000;
-inline constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
+inline constexpr host::SnapshotRule scaled_rule{.journal_bytes_min = 8 * scaled_mib};
 
 /// One replica on a simulated volume. Each step() runs one turn, and one step of each job of the
 /// disk.
-struct Host final : host::HostDriver, storage::DiskDriver {
+struct Host final : host::LoopEnvironment, storage::DiskDriver {
   struct Process {
-    Process(Host& host, storage::JournalFiles opened, const host::HostCore::Options& options)
+    Process(Host& host, storage::JournalFiles opened, const host::MainLoop::Options& options)
         : journal(std::move(opened), {32 * scaled_mib, 16 * scaled_mib}, host),
           files(host.capped, "d", journal.id()),
           writer(files, journal, host, 1),
@@ -42,7 +42,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
     storage::Journal journal;
     storage::SnapshotFiles files;
     storage::SnapshotWriter writer;
-    host::HostCore core;
+    host::MainLoop core;
   };
 
   /// Without a rule, the replica takes no snapshots.
@@ -54,7 +54,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   }
 
   Instant now() const override { return time; }
-  void note(Level /*level*/, std::string_view fields) override { log.append(fields) += '\n'; }
+  void log_event(Level /*level*/, std::string_view fields) override { log.append(fields) += '\n'; }
   void send(std::vector<Send>& /*sends*/) override {}
   void answer(RequestId id, const Reply& reply, const Service::Done& /*done*/) override {
     replies[id.value] = reply;
@@ -62,14 +62,14 @@ struct Host final : host::HostDriver, storage::DiskDriver {
   bool may_be_in_outage() const override { return false; }
   host::Outage outage() override { return {}; }
   void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
-  void see_snapshot(host::SnapshotEvent event) override {
+  void on_snapshot(host::SnapshotEvent event) override {
     snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
   }
   void wake(storage::DiskJob /*job*/) override {}
-  void tell_progress(bool /*at_rest*/) override {}
+  void report_progress(bool /*at_rest*/) override {}
 
   /// Cuts the power, and then recovers.
-  Result<host::HostCore::Recovery> try_restart() {
+  Result<host::MainLoop::Recovery> try_restart() {
     mounted.lose_power_after(0);
     process.reset();
     mounted.restore_power();
@@ -78,7 +78,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
         storage::JournalFiles::open({capped, "d", storage::Sync::always},
                                     {.segment_bytes = 32 * scaled_mib, .first_segment_bytes = 0});
     BOOST_REQUIRE(files.has_value());
-    host::HostCore::Options options{.self = {1},
+    host::MainLoop::Options options{.self = {1},
                                     .request_timeout = std::chrono::seconds{5},
                                     .snapshots = {.retry = std::chrono::seconds{10}},
                                     .snapshot_rule = rule};
@@ -97,7 +97,7 @@ struct Host final : host::HostDriver, storage::DiskDriver {
 
   void step(Duration length = std::chrono::milliseconds{1}) {
     time += length;
-    process->core.turn(input, host::HostCore::Pace::any);
+    process->core.turn(input, host::MainLoop::Pace::any);
     input = {};
     if (process->journal.write() == DiskStep::done) {
       process->journal.sync();

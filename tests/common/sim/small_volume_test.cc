@@ -40,7 +40,7 @@ BOOST_AUTO_TEST_CASE(adaptive_snapshots_keep_a_small_volume_from_filling_up) {
         .invariant;
   };
   BOOST_TEST(broken() == "every_client_is_answered_after_the_last_fault");
-  scenario.disk.snapshot_least = scaled_rule.journal_bytes_least;
+  scenario.disk.snapshot_min = scaled_rule.journal_bytes_min;
   BOOST_TEST(broken() == "");
 }
 
@@ -352,7 +352,7 @@ BOOST_AUTO_TEST_CASE(with_ample_space_a_replica_keeps_two_snapshots_in_bounded_d
 }
 
 BOOST_AUTO_TEST_CASE(a_short_journal_that_is_slow_to_replay_triggers_a_snapshot) {
-  Host host{2000, host::SnapshotRule{.work_least = 5000}};
+  Host host{2000, host::SnapshotRule{.work_min = 5000}};
   BOOST_REQUIRE(host.write(300, 1, 1) == 300);
   host.restart();
   BOOST_TEST(host.replayed < 50U);

@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(without_fallocate_a_file_takes_its_space_when_it_is_written
 }
 
 BOOST_AUTO_TEST_CASE(a_run_fails_if_the_files_grow_larger_than_the_manual_allows) {
-  LimitedDisk node{{.segment_bytes = 65536, .snapshot_least = 65536}};
+  LimitedDisk node{{.segment_bytes = 65536, .snapshot_min = 65536}};
   const auto broken_by = [&node](std::uint64_t bytes, bool is_new) {
     BOOST_REQUIRE(!node.file->reserve(bytes));
     BOOST_REQUIRE(!node.file->resize(0));
@@ -134,12 +134,12 @@ BOOST_AUTO_TEST_CASE(space_that_a_node_frees_on_a_shared_volume_stays_free) {
 }
 
 BOOST_AUTO_TEST_CASE(a_planned_volume_is_sized_for_the_largest_state_and_longest_write) {
-  LimitedDisk node{{.snapshot_least = 65536, .planned = percent(100)}};
-  node.space.see_state(500'000);
-  node.space.see_state(10);
-  node.space.see_request({.verb = Verb::put, .key = "k", .value = Bytes(49'999, 'v')});
-  node.space.see_request({.verb = Verb::view, .value = Bytes(90'000, 'v')});
-  const host::SnapshotRule rule{.journal_bytes_least = 65536};
+  LimitedDisk node{{.snapshot_min = 65536, .planned = percent(100)}};
+  node.space.set_state_bytes(500'000);
+  node.space.set_state_bytes(10);
+  node.space.on_request({.verb = Verb::put, .key = "k", .value = Bytes(49'999, 'v')});
+  node.space.on_request({.verb = Verb::view, .value = Bytes(90'000, 'v')});
+  const host::SnapshotRule rule{.journal_bytes_min = 65536};
   BOOST_TEST(node.free_bytes() == rule.volume_bytes_enough(500'000, 50'000));
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 using wire::journal_block_bytes;
 using wire::journal_unit_bytes;
-using wire::JournalPlace;
+using wire::JournalPosition;
 using wire::SegmentEnd;
 using wire::SegmentReader;
 using wire::SegmentVerdict;
@@ -22,18 +22,18 @@ using Batch = std::vector<Bytes>;
 struct WrittenSegment {
   Bytes bytes;
   std::vector<std::size_t> batch_ends;  // offsets; the first is where the first batch begins
-  JournalPlace place;
+  JournalPosition position;
 };
 
 /// A segment of `units` units with these batches, and zeros after them.
 WrittenSegment written(const std::vector<Batch>& batches, std::size_t units = 5) {
   WrittenSegment segment;
-  segment.place = {.record = 40, .block = 900, .chain = 7};
+  segment.position = {.record = 40, .block = 900, .chain = 7};
   segment.bytes = wire::encode_segment_header(
-      {.journal = 5, .bytes = units * journal_unit_bytes, .start = segment.place});
+      {.journal = 5, .bytes = units * journal_unit_bytes, .start = segment.position});
   segment.batch_ends.push_back(segment.bytes.size());
   for (const Batch& batch : batches) {
-    wire::append_journal_batch(segment.bytes, segment.place, batch);
+    wire::append_journal_batch(segment.bytes, segment.position, batch);
     segment.batch_ends.push_back(segment.bytes.size());
   }
   BOOST_REQUIRE(segment.bytes.size() <= units * journal_unit_bytes);
@@ -83,10 +83,10 @@ BOOST_AUTO_TEST_CASE(what_was_written_is_read_again_in_order) {
   const ReadSegment read = read_all(segment.bytes);
   BOOST_TEST((read.end.verdict == SegmentVerdict::whole));
   BOOST_TEST(read.records == joined(three, 3));
-  BOOST_TEST((read.end.place == segment.place));
+  BOOST_TEST((read.end.position == segment.position));
   BOOST_TEST(read.end.offset == segment.batch_ends.back());
   BOOST_TEST(read.end.last_batch == segment.batch_ends[2]);
-  BOOST_TEST(segment.place.record == 46);
+  BOOST_TEST(segment.position.record == 46);
 }
 
 BOOST_AUTO_TEST_CASE(records_of_every_length_around_a_block_survive) {
@@ -117,8 +117,8 @@ BOOST_AUTO_TEST_CASE(a_segment_may_be_full_to_its_last_unit_or_empty) {
 BOOST_AUTO_TEST_CASE(the_length_told_for_a_batch_is_the_length_it_takes) {
   for (const Batch& batch : three) {
     Bytes bytes;
-    JournalPlace place;
-    wire::append_journal_batch(bytes, place, batch);
+    JournalPosition position;
+    wire::append_journal_batch(bytes, position, batch);
     BOOST_TEST(bytes.size() == wire::journal_batch_bytes(batch));
   }
 }
@@ -187,7 +187,7 @@ BOOST_AUTO_TEST_CASE(what_is_to_be_wiped_covers_all_that_a_torn_batch_left) {
               '\0');
   const ReadSegment wiped = read_all(torn);
   BOOST_TEST((wiped.end.verdict == SegmentVerdict::whole));
-  BOOST_TEST((wiped.end.place == read.end.place));
+  BOOST_TEST((wiped.end.position == read.end.position));
 }
 
 BOOST_AUTO_TEST_CASE(an_acknowledged_block_that_is_lost_is_told_by_the_batch_after_it) {
@@ -227,9 +227,9 @@ BOOST_AUTO_TEST_CASE(a_cut_that_leaves_zeros_keeps_a_prefix_of_whole_batches_or_
 BOOST_AUTO_TEST_CASE(the_old_records_of_a_reused_segment_are_ignored) {
   WrittenSegment former = written(three);
   Bytes again = wire::encode_segment_header(
-      {.journal = 5, .bytes = former.bytes.size(), .start = former.place});
-  JournalPlace place = former.place;
-  wire::append_journal_batch(again, place, Batch{"new", Bytes(600, 'n')});
+      {.journal = 5, .bytes = former.bytes.size(), .start = former.position});
+  JournalPosition position = former.position;
+  wire::append_journal_batch(again, position, Batch{"new", Bytes(600, 'n')});
   const std::size_t end = again.size();
   again += former.bytes.substr(again.size());
 

@@ -27,7 +27,7 @@ struct SteppedJournal final : storage::DiskDriver {
   explicit SteppedJournal(std::uint64_t longest = 32 * mib) : segment_bytes(longest) { restart(); }
 
   void wake(storage::DiskJob /*job*/) override {}
-  void tell_progress(bool /*at_rest*/) override {}
+  void report_progress(bool /*at_rest*/) override {}
   void fail(const std::string& why) override { BOOST_ERROR(why); }
 
   /// Returns how many records it read.

@@ -10,20 +10,20 @@ namespace {
 
 using host::MemoryDisk;
 using storage::SnapshotFiles;
-using Pieces = std::vector<Bytes>;
+using Chunks = std::vector<Bytes>;
 
-void take(SnapshotFiles& files, std::uint64_t record, const Pieces& pieces) {
+void take(SnapshotFiles& files, std::uint64_t record, const Chunks& chunks) {
   BOOST_REQUIRE(!files.begin(record));
-  for (const Bytes& piece : pieces) {
-    BOOST_REQUIRE(!files.add(piece));
+  for (const Bytes& chunk : chunks) {
+    BOOST_REQUIRE(!files.add(chunk));
   }
   BOOST_REQUIRE(!files.finish());
 }
 
-bool reads(const SnapshotFiles& files, const SnapshotFiles::Kept& kept, Pieces& pieces,
+bool reads(const SnapshotFiles& files, const SnapshotFiles::Kept& kept, Chunks& chunks,
            std::string& why) {
-  pieces.clear();
-  const auto flaw = files.read(kept, [&](ByteView piece) { pieces.emplace_back(piece); });
+  chunks.clear();
+  const auto flaw = files.read(kept, [&](ByteView chunk) { chunks.emplace_back(chunk); });
   why = flaw ? flaw->error.message : why;
   return !flaw;
 }
@@ -36,7 +36,7 @@ struct FoundSnapshot : SnapshotFiles {
   }
 };
 
-const Pieces two = {"first", Bytes(3000, 's')};
+const Chunks two = {"first", Bytes(3000, 's')};
 
 }  // namespace
 
@@ -49,12 +49,12 @@ BOOST_AUTO_TEST_CASE(what_was_finished_is_found_and_read_again) {
     take(files, 100, two);
   }
   const FoundSnapshot files{disk};
-  Pieces pieces;
+  Chunks chunks;
   std::string why;
   BOOST_REQUIRE(files.kept().size() == 1U);
   BOOST_TEST(files.kept()[0].record == 100U);
-  BOOST_TEST(reads(files, files.kept()[0], pieces, why));
-  BOOST_TEST(pieces == two);
+  BOOST_TEST(reads(files, files.kept()[0], chunks, why));
+  BOOST_TEST(chunks == two);
 }
 
 BOOST_AUTO_TEST_CASE(the_two_newest_are_kept_and_the_journal_is_needed_from_the_older_on) {
@@ -99,9 +99,9 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_leaves_the_old_one_or_the_new_one_whole) {
     const FoundSnapshot found{*left};
     BOOST_REQUIRE(!found.kept().empty());
     for (const auto& kept : found.kept()) {
-      Pieces pieces;
+      Chunks chunks;
       std::string why;
-      BOOST_TEST(reads(found, kept, pieces, why));
+      BOOST_TEST(reads(found, kept, chunks, why));
     }
   }
 }
@@ -112,20 +112,20 @@ BOOST_AUTO_TEST_CASE(any_flipped_bit_and_any_cut_is_told) {
   take(files, 100, {"one", "two"});
   const auto kept = files.kept()[0];
   const Bytes good = disk.content(kept.path);
-  Pieces pieces;
+  Chunks chunks;
   std::string why;
   for (std::size_t bit = 0; bit < good.size() * 8; ++bit) {
     Bytes bad = good;
     bad[bit / 8] = static_cast<char>(bad[bit / 8] ^ (1 << (bit % 8)));
     disk.set_content(kept.path, bad);
-    BOOST_REQUIRE(!reads(files, kept, pieces, why));
+    BOOST_REQUIRE(!reads(files, kept, chunks, why));
   }
   for (std::size_t cut = 0; cut < good.size(); ++cut) {
     disk.set_content(kept.path, good.substr(0, cut));
-    BOOST_REQUIRE(!reads(files, kept, pieces, why));
+    BOOST_REQUIRE(!reads(files, kept, chunks, why));
   }
   disk.set_content(kept.path, good + '\0');
-  BOOST_TEST(!reads(files, kept, pieces, why));
+  BOOST_TEST(!reads(files, kept, chunks, why));
   BOOST_TEST(why.contains("has data after its end"));
 }
 
@@ -134,9 +134,9 @@ BOOST_AUTO_TEST_CASE(one_of_another_journal_is_no_snapshot_of_this_one) {
   SnapshotFiles files{disk, "d", 9};
   take(files, 100, two);
   const FoundSnapshot other{disk, 8};
-  Pieces pieces;
+  Chunks chunks;
   std::string why;
-  BOOST_TEST(!reads(other, other.kept()[0], pieces, why));
+  BOOST_TEST(!reads(other, other.kept()[0], chunks, why));
 }
 
 BOOST_AUTO_TEST_CASE(a_forgotten_one_no_longer_counts_and_goes_with_the_next) {

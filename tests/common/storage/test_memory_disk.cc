@@ -201,17 +201,17 @@ std::unique_ptr<MemoryDisk> MemoryDisk::after_power_loss(Random& random) const {
     Bytes bytes = content->synced;
     for (const Written& written : content->pending) {
       for (std::uint64_t at = 0; at < written.bytes.size();) {
-        const std::uint64_t place = written.offset + at;
+        const std::uint64_t position = written.offset + at;
         const std::uint64_t count =
-            std::min<std::uint64_t>(sector - place % sector, written.bytes.size() - at);
+            std::min<std::uint64_t>(sector - position % sector, written.bytes.size() - at);
         if (random.chance(0.5)) {
-          write_into(bytes, place, ByteView{written.bytes}.substr(at, count));
+          write_into(bytes, position, ByteView{written.bytes}.substr(at, count));
         }
         at += count;
       }
       if (!written.bytes.empty() && random.chance(0.2)) {
-        const std::uint64_t place = written.offset + random.below(written.bytes.size());
-        const std::uint64_t begin = std::min<std::uint64_t>(place / unit * unit, bytes.size());
+        const std::uint64_t position = written.offset + random.below(written.bytes.size());
+        const std::uint64_t begin = std::min<std::uint64_t>(position / unit * unit, bytes.size());
         const std::uint64_t count = std::min<std::uint64_t>(unit, bytes.size() - begin);
         bytes.replace(begin, count, count, random.chance(0.5) ? '\0' : '\xff');
       }

@@ -289,7 +289,7 @@ BOOST_AUTO_TEST_CASE(a_batch_beyond_the_recorders_limit_ends_only_the_watches_of
   BOOST_TEST(name_of(world.watch({"big", true, before}).status) == "not_found");
 }
 
-BOOST_AUTO_TEST_CASE(only_its_own_keys_wake_a_watch_and_others_leave_it_its_place) {
+BOOST_AUTO_TEST_CASE(only_its_own_keys_wake_a_watch_and_others_leave_it_its_position) {
   WatchedStore world{1000};
   int wakes = 0;
   Watch watch{world, {.key = "a/", .is_prefix = true, .after = Position{1}}, [&] { ++wakes; }};
@@ -335,7 +335,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_or_an_outage_ends_a_waiting_watch) {
   };
   BOOST_TEST(end_of([&] {
                world.store.clear();
-               world.store.see_revision(50);
+               world.store.raise_revision_to(50);
                world.publish();
              }) == "not_found");
   BOOST_TEST(end_of([&] { world.feed()->suspend("no majority"); }) == "unavailable");
@@ -572,8 +572,8 @@ BOOST_AUTO_TEST_CASE(a_store_reports_the_turns_that_it_has_got_from_a_snapshot) 
        .writes = {{turn_key("k"), stored({.value = "holder", .ends_ms = now_ms + 700})}}});
   Store copy;
   source.begin_snapshot();
-  for (Bytes piece; source.next_snapshot_piece(piece, 1 << 20);) {
-    BOOST_REQUIRE(copy.restore_piece(piece));
+  for (Bytes chunk; source.next_snapshot_piece(chunk, 1 << 20);) {
+    BOOST_REQUIRE(copy.restore_chunk(chunk));
   }
   std::vector<ChangeBatch> batches;
   copy.take_changes(batches);

@@ -20,8 +20,8 @@ void apply_to(StateMachine& machine, const Entry& entry) {
 
 void copy_by_snapshot(StateMachine& from, StateMachine& to) {
   from.begin_snapshot();
-  for (Bytes piece; !(piece = from.next_snapshot_piece()).empty();) {
-    BOOST_REQUIRE(to.restore(piece) != StateMachine::Restored::damaged);
+  for (Bytes chunk; !(chunk = from.next_snapshot_piece()).empty();) {
+    BOOST_REQUIRE(to.restore(chunk) != StateMachine::Restored::damaged);
   }
 }
 
@@ -38,11 +38,11 @@ Command program_of_words(const std::vector<ByteView>& words) {
 
 /// Its checksum is 0, whatever it holds.
 void restore_with(StateMachine& machine, ByteView key, ByteView value) {
-  Bytes piece;
-  write_string(piece, key);
-  write_string(piece, value);
+  Bytes chunk;
+  write_string(chunk, key);
+  write_string(chunk, value);
   const RestoredState state{.entries = 1,
-                            .read_backup = [&](const OnPiece& on_piece) { on_piece(piece); }};
+                            .read_backup = [&](const OnChunk& on_chunk) { on_chunk(chunk); }};
   StateMachine::write_first_snapshot(state, [&](ByteView each) {
     BOOST_REQUIRE(machine.restore(each) != StateMachine::Restored::damaged);
   });

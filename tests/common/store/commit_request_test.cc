@@ -7,7 +7,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/hash.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/commands/execute.h"
 #include "common/store/sharded_store.h"
 #include "common/store/store.h"
@@ -27,11 +27,11 @@ struct StoreContent {
 };
 
 /// Reads the snapshot that is open there.
-StoreContent content_of_snapshot(Store& store, std::size_t place) {
+StoreContent content_of_snapshot(Store& store, std::size_t handle) {
   StoreContent content;
-  for (Bytes piece; store.next_snapshot_piece(piece, 1 << 20, place);) {
-    BOOST_REQUIRE(read_snapshot_piece(
-        piece,
+  for (Bytes chunk; store.next_snapshot_piece(chunk, 1 << 20, handle);) {
+    BOOST_REQUIRE(read_snapshot_chunk(
+        chunk,
         [&](ByteView key, ByteView value, Revision revision) {
           content.entries[Bytes{key}] = {Bytes{value}, revision};
         },

@@ -45,9 +45,9 @@ BOOST_AUTO_TEST_CASE(from_level_2_on_a_list_passes_only_its_own_database) {
   for (const unsigned small : {0U, 7U}) {
     Store store;
     fill(store, small, 7 - small);
-    for (const std::uint64_t keys_most : {std::uint64_t{0}, std::uint64_t{10}, Scan::every_key}) {
+    for (const std::uint64_t keys_max : {std::uint64_t{0}, std::uint64_t{10}, Scan::every_key}) {
       const Scan scan{
-          .keys_most = keys_most, .which = Scan::Which::alive, .now_ms = end_ms, .database = small};
+          .keys_max = keys_max, .which = Scan::Which::alive, .now_ms = end_ms, .database = small};
       commands::Budget first{1};
       commands::Budget second{2};
       Listing of_first;

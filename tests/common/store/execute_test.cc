@@ -36,12 +36,12 @@ struct World {
   }
   void restart() {
     machine.begin_snapshot();
-    std::vector<Bytes> pieces;
-    while (!pieces.emplace_back(machine.next_snapshot_piece()).empty()) {
+    std::vector<Bytes> chunks;
+    while (!chunks.emplace_back(machine.next_snapshot_piece()).empty()) {
     }
-    pieces.pop_back();
-    for (const Bytes& piece : pieces) {
-      BOOST_REQUIRE(machine.restore(piece) != StateMachine::Restored::damaged);
+    chunks.pop_back();
+    for (const Bytes& chunk : chunks) {
+      BOOST_REQUIRE(machine.restore(chunk) != StateMachine::Restored::damaged);
     }
   }
 
@@ -192,14 +192,14 @@ BOOST_AUTO_TEST_CASE(a_page_of_a_scan_does_not_depend_on_how_the_store_has_grown
   for (int i = 0; i < 6'000; ++i) {
     i % 3 == 0 ? small.put(std::to_string(i), "v") : void(shrunk.erase(std::to_string(i)));
   }
-  Scan scan{.keys_most = 1};
+  Scan scan{.keys_max = 1};
   do {
     Bytes one;
     Bytes other;
     const std::uint64_t next = small.scan(scan, one);
     BOOST_REQUIRE((shrunk.scan(scan, other) == next && one == other));
     scan.from = next;
-    scan.keys_most = 37;
+    scan.keys_max = 37;
   } while (scan.from != 0);
 }
 

@@ -12,7 +12,7 @@
 #include "common/core/random.h"
 #include "common/core/varint.h"
 #include "common/kv/program.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/store.h"
 #include "common/store/views/store_view.h"
 
@@ -215,9 +215,9 @@ BOOST_AUTO_TEST_CASE(an_open_snapshot_and_an_open_view_keep_the_old_value) {
   BOOST_TEST((world.value() == "vxy" + old.substr(3)));
   BOOST_TEST((opened.view->find("k").value_or(StoreView::Entry{}).stored == old));
   Bytes saved;
-  for (Bytes piece; world.store.next_snapshot_piece(piece, 1 << 20);) {
-    BOOST_REQUIRE(read_snapshot_piece(
-        piece, [&](ByteView, ByteView value, Revision) { saved += value; },
+  for (Bytes chunk; world.store.next_snapshot_piece(chunk, 1 << 20);) {
+    BOOST_REQUIRE(read_snapshot_chunk(
+        chunk, [&](ByteView, ByteView value, Revision) { saved += value; },
         [](ByteView) { return true; }));
   }
   BOOST_TEST((saved == old));

@@ -10,7 +10,7 @@
 
 #include "common/core/random.h"
 #include "common/kv/program.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/state_machine.h"
 #include "common/store/store.h"
 
@@ -41,15 +41,15 @@ class Trial {
   }
 
   void advance_a_snapshot() {
-    const std::size_t place = random_.below(snapshots_open_max);
-    if (!store_.snapshot_open(place) || random_.chance(0.01)) {
-      begin(place);
+    const std::size_t handle = random_.below(snapshots_open_max);
+    if (!store_.snapshot_open(handle) || random_.chance(0.01)) {
+      begin(handle);
     } else if (random_.chance(0.01)) {
-      store_.end_snapshot(place);
+      store_.end_snapshot(handle);
     } else if (random_.chance(0.001)) {
       store_.clear();
     } else {
-      take_piece(place);
+      take_chunk(handle);
     }
   }
 
@@ -70,27 +70,27 @@ class Trial {
     BOOST_REQUIRE(store_.apply(command).status == Status::ok);
   }
 
-  void begin(std::size_t place) {
-    store_.begin_snapshot(place);
-    missing_[place].clear();
+  void begin(std::size_t handle) {
+    store_.begin_snapshot(handle);
+    missing_[handle].clear();
     for (unsigned i = 0; i < 2 * keys; ++i) {
       const Bytes key = item_key(i / keys, std::to_string(i % keys));
       if (const Found found = store_.find(key); found.stored) {
-        missing_[place][key] = {Bytes{*found.stored}, found.revision};
+        missing_[handle][key] = {Bytes{*found.stored}, found.revision};
       }
     }
   }
 
-  void take_piece(std::size_t place) {
-    Bytes piece;
-    store_.next_snapshot_piece(piece, random_.below(16'000 * (place + 1)), place);
+  void take_chunk(std::size_t handle) {
+    Bytes chunk;
+    store_.next_snapshot_piece(chunk, random_.below(16'000 * (handle + 1)), handle);
     const auto on_entry = [&](ByteView key, ByteView value, Revision revision) {
-      const auto then = missing_[place].extract(Bytes{key});
+      const auto then = missing_[handle].extract(Bytes{key});
       BOOST_REQUIRE(then && then.mapped().first == value && then.mapped().second == revision);
     };
-    BOOST_REQUIRE(read_snapshot_piece(piece, on_entry, [](ByteView) { return true; }));
-    if (!store_.snapshot_open(place)) {
-      BOOST_REQUIRE(missing_[place].empty());
+    BOOST_REQUIRE(read_snapshot_chunk(chunk, on_entry, [](ByteView) { return true; }));
+    if (!store_.snapshot_open(handle)) {
+      BOOST_REQUIRE(missing_[handle].empty());
       ++completed_;
     }
   }
@@ -129,22 +129,22 @@ BOOST_AUTO_TEST_CASE(a_stalled_snapshot_costs_memory_only_for_changed_items_and_
   Store store;
   write_keys(store, 0, many, 'a');
   const std::size_t before = store.memory_bytes();
-  for (std::size_t place = 0; place < snapshots_open_max; ++place) {
-    store.begin_snapshot(place);
+  for (std::size_t handle = 0; handle < snapshots_open_max; ++handle) {
+    store.begin_snapshot(handle);
     write_keys(store, 0, many / 10, 'b');
     write_keys(store, 0, many / 10, 'c');
     BOOST_TEST(store.memory_bytes() < before + before / 8);
-    store.end_snapshot(place);
+    store.end_snapshot(handle);
     BOOST_TEST(store.memory_bytes() == before);
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_place_that_does_not_exist_is_refused) {
+BOOST_AUTO_TEST_CASE(a_snapshot_handle_that_does_not_exist_is_refused) {
   Store store;
-  Bytes piece;
+  Bytes chunk;
   BOOST_CHECK_THROW(store.begin_snapshot(snapshots_open_max), std::invalid_argument);
   BOOST_CHECK_THROW(store.snapshot_open(snapshots_open_max), std::invalid_argument);
-  BOOST_CHECK_THROW(store.next_snapshot_piece(piece, 1, snapshots_open_max), std::invalid_argument);
+  BOOST_CHECK_THROW(store.next_snapshot_piece(chunk, 1, snapshots_open_max), std::invalid_argument);
   BOOST_CHECK_THROW(store.end_snapshot(snapshots_open_max), std::invalid_argument);
 }
 
@@ -154,11 +154,11 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_keeps_up_costs_little_even_if_all_items_cha
   const std::size_t before = store.memory_bytes();
   std::size_t peak = 0;
   store.begin_snapshot();
-  Bytes piece;
+  Bytes chunk;
   for (int i = 0; i < many; i += 500) {
     write_keys(store, i, i + 500, 'b');
     peak = std::max(peak, store.memory_bytes());
-    store.next_snapshot_piece(piece, 64 * 1024);
+    store.next_snapshot_piece(chunk, 64 * 1024);
   }
   BOOST_TEST(peak < before + before / 20);
   BOOST_TEST(store.memory_bytes() == before);

@@ -6,7 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/hash.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "common/store/commands/request.h"
 #include "common/store/store.h"
 #include "tests/common/store/random_writes.h"
@@ -47,8 +47,8 @@ class Agreement {
       return true;
     };
     store_.begin_snapshot();
-    for (Bytes piece; store_.next_snapshot_piece(piece, 1 << 20);) {
-      BOOST_REQUIRE(read_snapshot_piece(piece, on_entry, on_state));
+    for (Bytes chunk; store_.next_snapshot_piece(chunk, 1 << 20);) {
+      BOOST_REQUIRE(read_snapshot_chunk(chunk, on_entry, on_state));
     }
     return hash_;
   }

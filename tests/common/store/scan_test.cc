@@ -59,7 +59,7 @@ void gives_each_key_once(AnyStore& store) {
     store.apply({.verb = Verb::put, .key = key(i), .value = "v"}, reply);
   }
   for (const std::uint64_t most : {1U, 10U, 1'000U, 1'000'000U}) {
-    const auto seen = walk(store, {.keys_most = most});
+    const auto seen = walk(store, {.keys_max = most});
     BOOST_TEST(seen.size() == keys);
     BOOST_TEST(std::ranges::all_of(seen, [](const auto& each) { return each.second == 1; }));
   }
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(a_page_takes_keys_from_as_many_shards_as_it_needs) {
     store.apply({.verb = Verb::put, .key = key(i), .value = "v"}, reply);
   }
   std::map<std::string, int> seen;
-  Scan scan{.keys_most = 100};
+  Scan scan{.keys_max = 100};
   for (std::size_t page = 1; page <= 5; ++page) {
     scan.from = walk_on(store, scan, seen);
     BOOST_TEST(seen.size() == 100 * page);
@@ -113,7 +113,7 @@ BOOST_AUTO_TEST_CASE(pages_of_any_size_list_the_keys_in_the_order_of_their_hashe
     for (const auto& [kind, expected] : {std::pair{std::optional<ItemKind>{}, all},
                                          std::pair{std::optional{ItemKind::hash}, hashes}}) {
       Bytes listed;
-      Scan scan{.keys_most = most, .kind = kind};
+      Scan scan{.keys_max = most, .kind = kind};
       do {
         Bytes page;
         scan.from = store.scan(scan, page);
@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_scan_of_no_keys_counts_the_items) {
   Store store;
   store.put("a", "1");
   std::map<std::string, int> seen;
-  BOOST_TEST(walk_on(store, {.keys_most = 0}, seen) == 0U);
+  BOOST_TEST(walk_on(store, {.keys_max = 0}, seen) == 0U);
   BOOST_TEST(seen.empty());
 }
 
@@ -151,7 +151,7 @@ BOOST_AUTO_TEST_CASE(what_stays_is_found_whatever_comes_and_goes_meanwhile) {
     store.put(key(i), "v");
   }
   std::map<std::string, int> seen;
-  Scan scan{.keys_most = 20};
+  Scan scan{.keys_max = 20};
   std::uint64_t others = staying;
   do {
     scan.from = walk_on(store, scan, seen);
@@ -173,18 +173,17 @@ BOOST_AUTO_TEST_CASE(a_walk_may_ask_for_what_is_over) {
   for (std::uint64_t i = 0; i < 30'000; ++i) {
     store.put(key(i), i % 1'000 == 0 ? stored({.value = "v", .ends_ms = i + 1}) : "v");
   }
-  const auto seen = walk(store, {.keys_most = 100, .which = Scan::Which::over, .now_ms = 10'001});
+  const auto seen = walk(store, {.keys_max = 100, .which = Scan::Which::over, .now_ms = 10'001});
   BOOST_TEST(seen.size() == 11U);
   BOOST_TEST(seen.contains(key(10'000)));
-  const auto others =
-      walk(store, {.keys_most = 100, .which = Scan::Which::alive, .now_ms = 10'001});
+  const auto others = walk(store, {.keys_max = 100, .which = Scan::Which::alive, .now_ms = 10'001});
   BOOST_TEST(others.size() == store.size() - seen.size());
 }
 
-BOOST_AUTO_TEST_CASE(any_place_may_be_asked_for) {
+BOOST_AUTO_TEST_CASE(any_position_may_be_asked_for) {
   Store store;
   store.put("a", "1");
-  for (const std::uint64_t from : {scan_place_mask, scan_place_mask + 1, UINT64_MAX}) {
+  for (const std::uint64_t from : {scan_position_mask, scan_position_mask + 1, UINT64_MAX}) {
     std::map<std::string, int> seen;
     BOOST_TEST(walk_on(store, {.from = from}, seen) == 0U);
   }

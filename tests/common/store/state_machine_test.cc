@@ -49,12 +49,12 @@ Reply read(StateMachine& machine, const std::string& key) {
 }
 
 std::vector<Bytes> rest_of_snapshot(StateMachine& machine) {
-  std::vector<Bytes> pieces;
-  for (Bytes piece = machine.next_snapshot_piece(); !piece.empty();
-       piece = machine.next_snapshot_piece()) {
-    pieces.push_back(std::move(piece));
+  std::vector<Bytes> chunks;
+  for (Bytes chunk = machine.next_snapshot_piece(); !chunk.empty();
+       chunk = machine.next_snapshot_piece()) {
+    chunks.push_back(std::move(chunk));
   }
-  return pieces;
+  return chunks;
 }
 
 std::vector<Bytes> snapshot_of(StateMachine& machine) {
@@ -62,10 +62,10 @@ std::vector<Bytes> snapshot_of(StateMachine& machine) {
   return rest_of_snapshot(machine);
 }
 
-StateMachine::Restored restore(StateMachine& machine, const std::vector<Bytes>& pieces) {
+StateMachine::Restored restore(StateMachine& machine, const std::vector<Bytes>& chunks) {
   auto result = StateMachine::Restored::more;
-  for (const Bytes& piece : pieces) {
-    result = machine.restore(piece);
+  for (const Bytes& chunk : chunks) {
+    result = machine.restore(chunk);
     if (result == StateMachine::Restored::damaged) {
       break;
     }
@@ -427,7 +427,7 @@ BOOST_AUTO_TEST_CASE(a_machine_restored_in_the_middle_behaves_the_same_ever_afte
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_is_the_image_at_its_beginning_whatever_is_applied_meanwhile) {
+BOOST_AUTO_TEST_CASE(a_snapshot_is_the_state_at_its_beginning_whatever_is_applied_meanwhile) {
   StateMachine machine{narrow};
   StateMachine then{narrow};
   StateMachine restored{narrow};
@@ -439,9 +439,9 @@ BOOST_AUTO_TEST_CASE(a_snapshot_is_the_image_at_its_beginning_whatever_is_applie
   }
   machine.begin_snapshot();
   auto result = StateMachine::Restored::more;
-  for (Bytes piece = machine.next_snapshot_piece(); !piece.empty();
-       piece = machine.next_snapshot_piece()) {
-    result = restored.restore(piece);
+  for (Bytes chunk = machine.next_snapshot_piece(); !chunk.empty();
+       chunk = machine.next_snapshot_piece()) {
+    result = restored.restore(chunk);
     for (int i = 0; i < 500; ++i) {
       applied(machine, history.next());
     }
@@ -456,7 +456,7 @@ BOOST_AUTO_TEST_CASE(a_snapshot_is_the_image_at_its_beginning_whatever_is_applie
   BOOST_TEST((restored.size() == then.size()));
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_of_many_pieces_keeps_their_bound_and_is_restored) {
+BOOST_AUTO_TEST_CASE(a_snapshot_of_many_chunks_keeps_their_bound_and_is_restored) {
   StateMachine machine;
   for (std::uint64_t i = 0; i < 10'000; ++i) {
     Entry entry = put({.client = "client-with-a-long-name-" + std::to_string(i), .sequence = i + 1},
@@ -464,15 +464,15 @@ BOOST_AUTO_TEST_CASE(a_snapshot_of_many_pieces_keeps_their_bound_and_is_restored
     applied(machine, entry);
   }
   applied(machine, put({}, "long", std::string(value_bytes_max, 'v')));
-  const std::vector<Bytes> pieces = snapshot_of(machine);
-  BOOST_TEST(pieces.size() > 10U);
-  for (const Bytes& piece : pieces) {
-    BOOST_TEST(piece.size() <= (piece.find(std::string(1'000, 'v')) == Bytes::npos
-                                    ? snapshot_piece_bytes_max
+  const std::vector<Bytes> chunks = snapshot_of(machine);
+  BOOST_TEST(chunks.size() > 10U);
+  for (const Bytes& chunk : chunks) {
+    BOOST_TEST(chunk.size() <= (chunk.find(std::string(1'000, 'v')) == Bytes::npos
+                                    ? snapshot_chunk_bytes_max
                                     : value_bytes_max + 1'000));
   }
   StateMachine restored;
-  BOOST_TEST((restore(restored, pieces) == StateMachine::Restored::done));
+  BOOST_TEST((restore(restored, chunks) == StateMachine::Restored::done));
   BOOST_TEST(restored.size() == machine.size());
   BOOST_TEST(restored.sessions().size() == 10'000U);
   BOOST_TEST(read(restored, "9999").value == std::string(9'999 % 300, 'v'));
@@ -485,15 +485,15 @@ BOOST_AUTO_TEST_CASE(an_empty_machine_has_a_snapshot_too) {
   BOOST_TEST(restored.size() + restored.applied() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_piece_with_any_bit_flipped_is_refused_and_leaves_nothing) {
+BOOST_AUTO_TEST_CASE(a_chunk_with_any_bit_flipped_is_refused_and_leaves_nothing) {
   StateMachine machine;
   for (std::uint64_t i = 1; i < 5; ++i) {
     applied(machine, put({.client = "c", .sequence = i}, std::to_string(i), "value"));
   }
-  const std::vector<Bytes> pieces = snapshot_of(machine);
-  for (std::size_t number = 0; number < pieces.size(); ++number) {
-    for (std::size_t bit = 0; bit < pieces[number].size() * 8; ++bit) {
-      std::vector<Bytes> damaged = pieces;
+  const std::vector<Bytes> chunks = snapshot_of(machine);
+  for (std::size_t number = 0; number < chunks.size(); ++number) {
+    for (std::size_t bit = 0; bit < chunks[number].size() * 8; ++bit) {
+      std::vector<Bytes> damaged = chunks;
       damaged[number][bit / 8] = static_cast<char>(damaged[number][bit / 8] ^ (1 << bit % 8));
       StateMachine restored;
       BOOST_REQUIRE((restore(restored, damaged) == StateMachine::Restored::damaged));
@@ -502,39 +502,39 @@ BOOST_AUTO_TEST_CASE(a_piece_with_any_bit_flipped_is_refused_and_leaves_nothing)
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_piece_cut_short_or_lengthened_is_refused) {
+BOOST_AUTO_TEST_CASE(a_chunk_cut_short_or_lengthened_is_refused) {
   StateMachine machine;
   applied(machine, put({.client = "c", .sequence = 1}, "k", "value"));
-  const std::vector<Bytes> pieces = snapshot_of(machine);
-  for (std::size_t number = 0; number < pieces.size(); ++number) {
-    for (std::size_t length = 0; length < pieces[number].size() + 2; ++length) {
-      std::vector<Bytes> damaged = pieces;
+  const std::vector<Bytes> chunks = snapshot_of(machine);
+  for (std::size_t number = 0; number < chunks.size(); ++number) {
+    for (std::size_t length = 0; length < chunks[number].size() + 2; ++length) {
+      std::vector<Bytes> damaged = chunks;
       damaged[number].resize(length);
       StateMachine restored;
-      const bool whole = length == pieces[number].size();
+      const bool whole = length == chunks[number].size();
       BOOST_REQUIRE((restore(restored, damaged) == StateMachine::Restored::damaged) != whole);
     }
   }
 }
 
-BOOST_AUTO_TEST_CASE(pieces_missing_repeated_swapped_or_of_another_snapshot_are_refused) {
+BOOST_AUTO_TEST_CASE(chunks_missing_repeated_swapped_or_of_another_snapshot_are_refused) {
   StateMachine machine;
   for (std::uint64_t i = 0; i < 5'000; ++i) {
     applied(machine, put({}, std::to_string(i), std::string(200, 'v')));
   }
-  const std::vector<Bytes> pieces = snapshot_of(machine);
+  const std::vector<Bytes> chunks = snapshot_of(machine);
   applied(machine, put({}, "0", "w"));
   const std::vector<Bytes> later = snapshot_of(machine);
-  BOOST_REQUIRE(pieces.size() > 5U);
-  for (std::size_t number = 0; number + 1 < pieces.size(); ++number) {
-    std::vector<Bytes> missing = pieces;
+  BOOST_REQUIRE(chunks.size() > 5U);
+  for (std::size_t number = 0; number + 1 < chunks.size(); ++number) {
+    std::vector<Bytes> missing = chunks;
     missing.erase(missing.begin() + static_cast<std::ptrdiff_t>(number));
-    std::vector<Bytes> swapped = pieces;
+    std::vector<Bytes> swapped = chunks;
     std::swap(swapped[number], swapped[number + 1]);
-    std::vector<Bytes> foreign = pieces;
+    std::vector<Bytes> foreign = chunks;
     foreign[number + 1] = later[number + 1];
-    std::vector<Bytes> repeated = pieces;
-    repeated.insert(repeated.begin() + static_cast<std::ptrdiff_t>(number), pieces[number]);
+    std::vector<Bytes> repeated = chunks;
+    repeated.insert(repeated.begin() + static_cast<std::ptrdiff_t>(number), chunks[number]);
     for (const std::vector<Bytes>& wrong : {missing, swapped, foreign}) {
       StateMachine restored;
       BOOST_TEST((restore(restored, wrong) == StateMachine::Restored::damaged));

@@ -104,12 +104,12 @@ Reply applied(Model& model, const Command& command) {
 }
 
 std::vector<Bytes> rest_of_snapshot(Store& store, std::size_t bytes_max = 64 * 1024) {
-  std::vector<Bytes> pieces;
-  Bytes piece;
-  while (store.next_snapshot_piece(piece, bytes_max)) {
-    pieces.push_back(piece);
+  std::vector<Bytes> chunks;
+  Bytes chunk;
+  while (store.next_snapshot_piece(chunk, bytes_max)) {
+    chunks.push_back(chunk);
   }
-  return pieces;
+  return chunks;
 }
 
 std::vector<Bytes> snapshot_of(Store& store) {
@@ -314,13 +314,13 @@ BOOST_AUTO_TEST_CASE(
     BOOST_REQUIRE((applied(two, command) == reply));
     BOOST_REQUIRE((applied(other, command) == reply));
   }
-  const std::vector<Bytes> pieces = snapshot_of(one);
-  BOOST_TEST((snapshot_of(two) == pieces));
-  BOOST_TEST((snapshot_of(other) != pieces));
+  const std::vector<Bytes> chunks = snapshot_of(one);
+  BOOST_TEST((snapshot_of(two) == chunks));
+  BOOST_TEST((snapshot_of(other) != chunks));
   BOOST_TEST(one.memory_bytes() == two.memory_bytes());
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_is_the_image_at_its_beginning_whatever_changes_meanwhile) {
+BOOST_AUTO_TEST_CASE(a_snapshot_is_the_state_at_its_beginning_whatever_changes_meanwhile) {
   Random random{11};
   for (std::uint64_t seed = 0; seed < 40; ++seed) {
     Store store;
@@ -339,20 +339,20 @@ BOOST_AUTO_TEST_CASE(a_snapshot_is_the_image_at_its_beginning_whatever_changes_m
       const Command command = history.next();
       BOOST_REQUIRE((applied(store, command) == applied(model, command)));
     }
-    const Model image = model;
-    const std::uint64_t changes_a_piece = random.below(2'000);
+    const Model frozen = model;
+    const std::uint64_t changes_a_chunk = random.below(2'000);
     store.begin_snapshot();
     History later{seed + 1'000, during};
     Store restored;
-    Bytes piece;
-    while (store.next_snapshot_piece(piece, 16 * 1024)) {
-      BOOST_REQUIRE(restored.restore_piece(piece));
-      for (std::uint64_t i = 0; i < changes_a_piece; ++i) {
+    Bytes chunk;
+    while (store.next_snapshot_piece(chunk, 16 * 1024)) {
+      BOOST_REQUIRE(restored.restore_chunk(chunk));
+      for (std::uint64_t i = 0; i < changes_a_chunk; ++i) {
         const Command command = later.next();
         BOOST_REQUIRE((applied(store, command) == applied(model, command)));
       }
     }
-    BOOST_TEST(holds_just(restored, image));
+    BOOST_TEST(holds_just(restored, frozen));
     BOOST_TEST(holds_just(store, model));
   }
 }
@@ -368,51 +368,51 @@ BOOST_AUTO_TEST_CASE(two_snapshots_are_open_at_once_and_each_is_what_was_there_a
       BOOST_REQUIRE((applied(store, command) == applied(model, command)));
     }
   };
-  std::array<Model, 2> images;
+  std::array<Model, 2> frozen_models;
   std::array<Store, 2> restored;
   std::array<bool, 2> open{true, true};
   change(20'000);
-  images[0] = model;
+  frozen_models[0] = model;
   store.begin_snapshot(0);
-  Bytes piece;
+  Bytes chunk;
   for (int round = 0; open[0] || open[1]; ++round) {
     change(500);
     if (round == 5) {
-      images[1] = model;
+      frozen_models[1] = model;
       store.begin_snapshot(1);
     }
-    for (std::size_t place = 0; place < (round < 5 ? 1U : 2U); ++place) {
-      open[place] = open[place] && store.next_snapshot_piece(piece, 8 * 1024, place);
-      BOOST_REQUIRE((!open[place] || restored[place].restore_piece(piece)));
+    for (std::size_t handle = 0; handle < (round < 5 ? 1U : 2U); ++handle) {
+      open[handle] = open[handle] && store.next_snapshot_piece(chunk, 8 * 1024, handle);
+      BOOST_REQUIRE((!open[handle] || restored[handle].restore_chunk(chunk)));
     }
   }
-  BOOST_TEST(holds_just(restored[0], images[0]));
-  BOOST_TEST(holds_just(restored[1], images[1]));
+  BOOST_TEST(holds_just(restored[0], frozen_models[0]));
+  BOOST_TEST(holds_just(restored[1], frozen_models[1]));
 }
 
-BOOST_AUTO_TEST_CASE(every_item_of_a_snapshot_comes_once_and_pieces_keep_their_bound) {
+BOOST_AUTO_TEST_CASE(every_item_of_a_snapshot_comes_once_and_chunks_keep_their_bound) {
   Store store;
   for (int i = 0; i < 30'000; ++i) {
     store.put(std::to_string(i), std::string(static_cast<std::size_t>(i % 600), 'v'));
   }
   std::size_t bytes = 0;
-  for (const Bytes& piece : snapshot_of(store)) {
-    BOOST_TEST(piece.size() <= 64U * 1024);
-    bytes += piece.size();
+  for (const Bytes& chunk : snapshot_of(store)) {
+    BOOST_TEST(chunk.size() <= 64U * 1024);
+    bytes += chunk.size();
   }
   Store restored;
   std::size_t restored_bytes = 0;
-  for (const Bytes& piece : snapshot_of(store)) {
-    restored.restore_piece(piece);
+  for (const Bytes& chunk : snapshot_of(store)) {
+    restored.restore_chunk(chunk);
   }
-  for (const Bytes& piece : snapshot_of(restored)) {
-    restored_bytes += piece.size();
+  for (const Bytes& chunk : snapshot_of(restored)) {
+    restored_bytes += chunk.size();
   }
   BOOST_TEST(restored.size() == store.size());
   BOOST_TEST(bytes == restored_bytes);
 }
 
-BOOST_AUTO_TEST_CASE(an_item_larger_than_a_piece_is_a_piece_of_its_own) {
+BOOST_AUTO_TEST_CASE(an_item_larger_than_a_chunk_is_a_chunk_of_its_own) {
   Store store;
   for (char name = 'a'; name < 'f'; ++name) {
     store.put(std::string(1, name), std::string(100'000, name));
@@ -434,31 +434,31 @@ BOOST_AUTO_TEST_CASE(a_snapshot_shares_long_values_and_frees_its_copies_when_it_
   BOOST_TEST(store.memory_bytes() < before - 90'000);
 }
 
-BOOST_AUTO_TEST_CASE(beginning_again_drops_the_older_image) {
+BOOST_AUTO_TEST_CASE(beginning_again_drops_the_older_snapshot) {
   Store store;
   store.put("a", "1");
   store.begin_snapshot();
   store.put("a", "2");
-  const std::vector<Bytes> pieces = snapshot_of(store);
+  const std::vector<Bytes> chunks = snapshot_of(store);
   Store restored;
-  BOOST_REQUIRE(pieces.size() == 1U);
-  BOOST_TEST(restored.restore_piece(pieces[0]));
+  BOOST_REQUIRE(chunks.size() == 1U);
+  BOOST_TEST(restored.restore_chunk(chunks[0]));
   BOOST_TEST((restored.get("a") == "2"));
 }
 
-BOOST_AUTO_TEST_CASE(an_empty_store_has_a_snapshot_without_pieces) {
+BOOST_AUTO_TEST_CASE(an_empty_store_has_a_snapshot_without_chunks) {
   Store store;
   BOOST_TEST(snapshot_of(store).empty());
   BOOST_TEST(!store.snapshot_open());
 }
 
-BOOST_AUTO_TEST_CASE(a_snapshot_piece_cut_anywhere_inside_an_item_is_refused) {
+BOOST_AUTO_TEST_CASE(a_snapshot_chunk_cut_anywhere_inside_an_item_is_refused) {
   Store store;
   store.put("key", "value");
-  const Bytes piece = snapshot_of(store).at(0);
-  for (std::size_t length = 1; length < piece.size(); ++length) {
+  const Bytes chunk = snapshot_of(store).at(0);
+  for (std::size_t length = 1; length < chunk.size(); ++length) {
     Store restored;
-    BOOST_TEST(!restored.restore_piece(ByteView{piece}.substr(0, length)));
+    BOOST_TEST(!restored.restore_chunk(ByteView{chunk}.substr(0, length)));
   }
 }
 

@@ -33,9 +33,9 @@ std::optional<Bytes> value_in(const StoreView& view, ByteView key) {
 }
 
 /// By pages, or all at once.
-std::multiset<Bytes> keys_in(const StoreView& view, std::uint64_t keys_most) {
+std::multiset<Bytes> keys_in(const StoreView& view, std::uint64_t keys_max) {
   std::multiset<Bytes> keys;
-  Scan scan{.keys_most = keys_most};
+  Scan scan{.keys_max = keys_max};
   do {
     commands::Budget budget;
     Listing listing;
@@ -70,7 +70,7 @@ void shows(const StoreView& view, const Model& model) {
   BOOST_TEST((keys_in(view, Scan::every_key) == keys));
   commands::Budget budget;
   Listing count;
-  BOOST_REQUIRE(view.list({.keys_most = 0}, budget, count));
+  BOOST_REQUIRE(view.list({.keys_max = 0}, budget, count));
   BOOST_TEST(count.items == keys.size());
 }
 
@@ -162,12 +162,12 @@ BOOST_AUTO_TEST_CASE(a_list_pays_only_for_the_changes_that_it_passes) {
     BOOST_TEST((view->list(scan, budget, listing) && listing.keys.empty() && listing.items == 0));
     return budget.work();
   };
-  const std::uint64_t undisturbed = work_of({.keys_most = 0});
+  const std::uint64_t undisturbed = work_of({.keys_max = 0});
   for (std::uint64_t i = 0; i < key_count; ++i) {
     store.put(item_key(1, std::to_string(i)), "v");
   }
-  BOOST_TEST(work_of({.keys_most = 0}) == undisturbed);
-  BOOST_TEST(4 * work_of({.database = 1}) < work_of({.keys_most = Scan::every_key, .database = 1}));
+  BOOST_TEST(work_of({.keys_max = 0}) == undisturbed);
+  BOOST_TEST(4 * work_of({.database = 1}) < work_of({.keys_max = Scan::every_key, .database = 1}));
 }
 
 BOOST_AUTO_TEST_CASE(only_undecided_keys_are_in_doubt) {

@@ -81,8 +81,8 @@ BOOST_AUTO_TEST_CASE(an_answer_that_goes_into_a_datagram_fits_into_it) {
   BOOST_TEST(answer_to(get, reply, datagram_bytes_max).size() < 100);
   const Command longest{.verb = Verb::get, .key = Bytes(line_key_bytes_max, 'k')};
   BOOST_TEST(
-      answer_to(longest, {.value = Bytes(value_bytes_max, 'v')}, legacy_text_bytes_least).size() <=
-      legacy_text_bytes_least);
+      answer_to(longest, {.value = Bytes(value_bytes_max, 'v')}, legacy_text_bytes_min).size() <=
+      legacy_text_bytes_min);
 }
 
 BOOST_AUTO_TEST_CASE(a_frame_is_two_bytes_of_length_and_the_text) {

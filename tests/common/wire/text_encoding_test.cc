@@ -32,7 +32,7 @@ BOOST_AUTO_TEST_CASE(the_byte_order_mark_names_the_encoding) {
   BOOST_TEST(plain_text(utf16(true)) == utf16(true));
 }
 
-BOOST_AUTO_TEST_CASE(a_character_may_stand_across_pieces) {
+BOOST_AUTO_TEST_CASE(a_character_may_stand_across_chunks) {
   const Bytes file = "\xff\xfe" + utf16(true);
   for (std::size_t first = 3; first < file.size(); ++first) {
     TextDecoder decoder;

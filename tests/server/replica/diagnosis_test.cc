@@ -10,7 +10,7 @@ namespace {
 /// Node 1 in a cluster of five. At first, every peer answers node 1 and has called it.
 struct FirstOfFive {
   FirstOfFive() {
-    members.introduction.standing = DiskStanding::member;
+    members.handshake.state = DiskMemberState::member;
     for (std::uint32_t node = 1; node <= 5; ++node) {
       members.members.push_back({.node = {node}});
       if (node > 1) {
@@ -70,7 +70,7 @@ BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_network_for_a_silent_peer_but_no
 }
 
 BOOST_FIXTURE_TEST_CASE(learners_are_ignored_when_the_majority_is_counted, FirstOfFive) {
-  members.members[3].standing = members.members[4].standing = MemberStanding::learner;
+  members.members[3].state = members.members[4].state = MemberState::learner;
   silence({3, 4, 5}, setup.silence_max);
   BOOST_TEST(!outage().why);
   silence({2}, setup.silence_max);
@@ -85,7 +85,7 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_still_serves_reads_while_one_replica_is
   BOOST_TEST(outage().why.value() ==
              "two-phase commit needs all 5 replicas: start or resume replica 4");
   BOOST_TEST(!outage().refuses);
-  members.introduction.standing = DiskStanding::founding;
+  members.handshake.state = DiskMemberState::founding;
   BOOST_TEST(outage().refuses);
 }
 
@@ -94,7 +94,7 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_still_serves_reads_while_one_replica_is
 BOOST_FIXTURE_TEST_CASE(the_advice_suspects_the_rpc_flag_if_no_peer_ever_connects, FirstOfFive) {
   contacts.calls.clear();
   BOOST_TEST(!outage().why);  // a member gets its answers over its own connections
-  members.introduction.standing = DiskStanding::founding;
+  members.handshake.state = DiskMemberState::founding;
   BOOST_TEST(outage().why.value().ends_with("but it has --rpc a:2. Start it with --rpc a:1"));
 }
 

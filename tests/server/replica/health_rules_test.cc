@@ -18,7 +18,7 @@ struct WatchedNode {
   WatchedNode() {
     signs.now = Instant{} + 1min;
     signs.serving = true;
-    signs.members.introduction.standing = DiskStanding::member;
+    signs.members.handshake.state = DiskMemberState::member;
     signs.members.members = {{.node = {1}}, {.node = {2}}, {.node = {3}}};
     signs.contacts.links = {{.node = {2}, .connected_since = Instant{}},
                             {.node = {3}, .connected_since = Instant{}}};
@@ -245,7 +245,7 @@ BOOST_FIXTURE_TEST_CASE(a_two_phase_commit_replica_is_healthy_only_if_every_memb
 
 BOOST_FIXTURE_TEST_CASE(a_replica_that_is_stopping_or_is_not_a_member_serves_no_requests,
                         WatchedNode) {
-  signs.members.introduction.standing = DiskStanding::waiting;
+  signs.members.handshake.state = DiskMemberState::waiting;
   BOOST_TEST((why().starts_with("this replica is no member") && health().is_out));
   signs.stopping = true;
   BOOST_TEST((why() == "the server is stopping" && health().offer == Offer::nothing));

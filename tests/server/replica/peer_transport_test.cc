@@ -11,7 +11,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "server/replica/peers/peer_messages.h"
@@ -293,20 +293,20 @@ BOOST_AUTO_TEST_CASE(replicas_of_different_clusters_exchange_only_their_handshak
       members.members.push_back(
           {.node = each->self, .address = host::to_text(each->server->address())});
     }
-    members.introduction = {.disk = disk,
-                            .standing = DiskStanding::member,
-                            .list = {.cluster = cluster, .version = 1, .members = {}}};
+    members.handshake = {.disk = disk,
+                         .state = DiskMemberState::member,
+                         .list = {.cluster = cluster, .version = 1, .members = {}}};
     return members;
   };
   one.transport->meet(list(11, 7));
   two.transport->meet(list(22, 8));
   Station stranger{2, {}, "", "quintet"};  // a second process that claims to be node 2
-  stranger.peers_at({});                   // dial nobody until meet() has set the introduction
+  stranger.peers_at({});                   // dial nobody until meet() has set the handshake
   stranger.transport->meet(list(22, 8));
   const auto heard = one.wait_for(1);
-  const auto introduction = wire::introduction_in(heard.front().bytes);
-  BOOST_REQUIRE(introduction.has_value());
-  BOOST_TEST(introduction->disk == 22U);
+  const auto handshake = wire::handshake_in(heard.front().bytes);
+  BOOST_REQUIRE(handshake.has_value());
+  BOOST_TEST(handshake->disk == 22U);
   stranger.wait_until([&] { return stranger.said("they belong to different clusters"); });
   BOOST_TEST(!stranger.transport->connected({1}));
 }
@@ -315,9 +315,9 @@ BOOST_AUTO_TEST_CASE(a_replica_with_an_outdated_member_list_accepts_a_new_member
   Station away{1};
   Station fresh{2};
   const auto list = [](std::uint64_t version, const std::vector<const Station*>& stations) {
-    MemberList members{.introduction = {.disk = version,
-                                        .standing = DiskStanding::member,
-                                        .list = {.cluster = 7, .version = version}}};
+    MemberList members{.handshake = {.disk = version,
+                                     .state = DiskMemberState::member,
+                                     .list = {.cluster = 7, .version = version}}};
     for (const Station* const each : stations) {
       members.members.push_back(
           {.node = each->self, .address = host::to_text(each->server->address())});

@@ -27,7 +27,7 @@ struct Station {
                    const host::TlsFiles& tls = {}, std::vector<NodeId> founders = {},
                    RpcServer::Options options = {}, std::uint32_t phase = 0)
       : self{number}, secret(std::move(its_secret)), cluster(std::move(its_cluster)) {
-    const auto notice = [this](Level, std::string_view fields) { note(fields); };
+    const auto notice = [this](Level, std::string_view fields) { log_event(fields); };
     RpcPeerTransport::Options ours;
     ours.self = self;
     ours.cluster = cluster;
@@ -107,7 +107,7 @@ struct Station {
     held = false;
     changed.notify_all();
   }
-  void note(std::string_view fields) {
+  void log_event(std::string_view fields) {
     const std::lock_guard lock{mutex};
     notes.append(fields).append("\n");
   }

@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(a_replica_without_the_cluster_secret_receives_no_messages) 
   std::ofstream{world.file("secret")} << "open sesame\n";
   ReplicaFlags knows = world.flags(1);
   knows.secret_file = world.file("secret");
-  knows.answer_patience = std::chrono::milliseconds{200};
+  knows.answer_timeout = std::chrono::milliseconds{200};
   BOOST_REQUIRE(world.start(1, knows));
   world.start(2);
   BOOST_TEST(world.ask(1, "PUT k v") == "UNKNOWN no answer in time");

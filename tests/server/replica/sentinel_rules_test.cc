@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 struct SentinelNode {
   SentinelNode() {
     signs.now = Instant{} + 1min;
-    signs.members.introduction.list.cluster = 7;
+    signs.members.handshake.list.cluster = 7;
     for (const std::uint32_t node : {1U, 3U, 4U, 5U}) {
       signs.contacts.links.push_back({.node = {node}});
       peer(node) = {
@@ -180,7 +180,7 @@ BOOST_FIXTURE_TEST_CASE(a_member_that_never_answers_causes_a_master_switch, Sent
 
 BOOST_FIXTURE_TEST_CASE(replicas_of_other_clusters_are_never_named_to_sentinel_clients,
                         SentinelNode) {
-  signs.members.introduction.list.cluster = 0;  // an empty disk has no cluster ID
+  signs.members.handshake.list.cluster = 0;  // an empty disk has no cluster ID
   peer(1).cluster = 8;
   run(100ms);
   BOOST_TEST(others.empty());

@@ -34,7 +34,7 @@ Reply step_at(Store& store, const BackupStep& step, std::uint64_t now_ms = start
   return apply_at(store, command_of(step), now_ms);
 }
 
-/// Several pieces.
+/// Several chunks.
 void fill_large(Store& store, char byte) {
   for (int i = 0; i < 200; ++i) {
     put_at(store, "k" + std::to_string(i), std::string(3000, byte));
@@ -44,31 +44,31 @@ void fill_large(Store& store, char byte) {
 /// Step 0 of backup `id` has returned `first`.
 Bytes file_after(Store& store, std::uint64_t id, const Reply& first, FeatureLevel level = 1) {
   wire::BackupWriter writer;
-  BackupPiece piece = backup_piece_of(first.value).value_or(BackupPiece{});
-  Bytes file = writer.head({.phase = 5, .feature_level = level, .moment = piece.moment});
-  for (std::uint64_t number = 1; !piece.is_last; ++number) {
+  BackupChunk chunk = backup_chunk_of(first.value).value_or(BackupChunk{});
+  Bytes file = writer.head({.phase = 5, .feature_level = level, .moment = chunk.moment});
+  for (std::uint64_t number = 1; !chunk.is_last; ++number) {
     const Reply reply = step_at(store, {id, number});
     BOOST_REQUIRE(reply.status == Status::ok);
-    piece = backup_piece_of(reply.value).value_or(BackupPiece{});
-    file += writer.piece(piece.entries);
+    chunk = backup_chunk_of(reply.value).value_or(BackupChunk{});
+    file += writer.chunk(chunk.entries);
   }
   return file + writer.end();
 }
 
 Result<wire::BackupSummary> read_file(
-    const Bytes& file, const OnPiece& on_piece = [](ByteView) {}) {
+    const Bytes& file, const OnChunk& on_chunk = [](ByteView) {}) {
   return wire::read_backup(
       [&file](std::uint64_t offset, std::size_t count) -> Result<Bytes> {
         return file.substr(std::min<std::size_t>(offset, file.size()), count);
       },
-      on_piece);
+      on_chunk);
 }
 
 void restore_into(Store& store, const Bytes& file) {
   const RestoredState state{
       .revision = restored_revision(must(read_file(file)).head.moment, 0),
-      .read_backup = [&file](const OnPiece& on_piece) { must(read_file(file, on_piece)); }};
-  state.write_store([&store](ByteView piece) { BOOST_REQUIRE(store.restore_piece(piece)); });
+      .read_backup = [&file](const OnChunk& on_chunk) { must(read_file(file, on_chunk)); }};
+  state.write_store([&store](ByteView chunk) { BOOST_REQUIRE(store.restore_chunk(chunk)); });
 }
 
 Bytes small_file(FeatureLevel level = 1) {
@@ -96,7 +96,7 @@ BOOST_AUTO_TEST_CASE(the_copy_is_of_its_first_step_beside_writes_and_other_snaps
   }
 }
 
-BOOST_AUTO_TEST_CASE(only_the_latest_piece_can_be_repeated) {
+BOOST_AUTO_TEST_CASE(only_the_latest_chunk_can_be_repeated) {
   Store store;
   fill_large(store, 'a');
   step_at(store, {7, 0});
@@ -129,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_sweep_drops_a_copy_whose_reader_only_repeats_itself) {
   const std::uint64_t later_ms = start_ms + backup_idle_ms_max;
   BOOST_TEST((step_at(store, {7, 1}, later_ms - 1).status == Status::ok));
   apply_at(store, command_of(Scan{.which = Scan::Which::due}), later_ms);
-  BOOST_TEST(!store.snapshot_open(BackupSource::place));
+  BOOST_TEST(!store.snapshot_open(BackupSource::snapshot_handle));
   BOOST_TEST((step_at(store, {7, 2}, later_ms).status == Status::not_found));
 }
 
@@ -154,8 +154,8 @@ BOOST_AUTO_TEST_CASE(a_snapshot_keeps_the_wait_for_the_epoch_and_the_first_write
   restore_into(restored, small_file());
   restored.begin_snapshot();
   Store copy;
-  for (Bytes piece; restored.next_snapshot_piece(piece, 4096);) {
-    BOOST_REQUIRE(copy.restore_piece(piece));
+  for (Bytes chunk; restored.next_snapshot_piece(chunk, 4096);) {
+    BOOST_REQUIRE(copy.restore_chunk(chunk));
   }
   BOOST_TEST((put_at(copy, "k", "v", Stamp::time_unknown).status == Status::aborted));
   BOOST_TEST(put_at(copy, "k", "v", start_ms + 5).revision == epoch_at(start_ms + 5) + 1);

@@ -14,7 +14,7 @@
 
 #include "common/core/random.h"
 #include "common/store/backup/backup_source.h"
-#include "common/store/backup/snapshot_piece.h"
+#include "common/store/backup/snapshot_chunk.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase5_raft/replica/raft_replica.h"
@@ -45,13 +45,13 @@ std::unique_ptr<Replica> replica_of(int phase, NodeId node, std::uint64_t seed) 
   return std::make_unique<raft::RaftReplica>(node, founders, seeded(raft::RaftReplicaOptions{}));
 }
 
-/// Returns whether it was the last piece.
+/// Returns whether it was the last chunk.
 bool add_keys(const Reply& reply, Keys& keys) {
-  const BackupPiece piece = backup_piece_of(reply.value).value_or(BackupPiece{.entries = "bad"});
-  BOOST_REQUIRE(read_snapshot_piece(
-      piece.entries, [&keys](ByteView key, ByteView, Revision) { keys.emplace(key); },
+  const BackupChunk chunk = backup_chunk_of(reply.value).value_or(BackupChunk{.entries = "bad"});
+  BOOST_REQUIRE(read_snapshot_chunk(
+      chunk.entries, [&keys](ByteView key, ByteView, Revision) { keys.emplace(key); },
       [](ByteView) { return true; }));
-  return piece.is_last;
+  return chunk.is_last;
 }
 
 class BackupRun {
@@ -79,7 +79,7 @@ class BackupRun {
       cluster_.tick_if_due(node);
     }
     cause_fault();
-    note_answers();
+    record_answers();
     continue_backup();
     if (step_ % 100 == 0) {
       back_up_disk(any_node());
@@ -131,7 +131,7 @@ class BackupRun {
     }
   }
 
-  void note_answers() {
+  void record_answers() {
     for (auto& [key, write] : writes_) {
       const Reply* const reply = write.acknowledged ? nullptr : cluster_.answer(write.request);
       if (reply != nullptr && reply->status == Status::ok) {
@@ -169,8 +169,8 @@ class BackupRun {
   /// As if the node stopped now. In phase 3 every disk has every acknowledged write.
   void back_up_disk(NodeId node) {
     const std::unique_ptr<Replica> replica = replica_of(phase_, node, 1);
-    for (const Bytes& piece : cluster_.node(node).snapshot) {
-      replica->restore(piece);
+    for (const Bytes& chunk : cluster_.node(node).snapshot) {
+      replica->restore(chunk);
     }
     for (const Bytes& record : cluster_.records(node)) {
       replica->recover(record);
@@ -187,7 +187,7 @@ class BackupRun {
     const Keys keys =
         phase_ == 3   ? keys_of(dynamic_cast<two_phase::TwoPhaseReplica&>(*replica))
         : phase_ == 4 ? keys_of(dynamic_cast<paxos::PaxosReplica&>(*replica).recovered_learner())
-                      : keys_of(*dynamic_cast<raft::RaftReplica&>(*replica).raft_node());
+                      : keys_of(*dynamic_cast<raft::RaftReplica&>(*replica).raft_store());
     judge(keys, phase_ == 3 ? step_ : 0, step_, phase_ == 3);
   }
 

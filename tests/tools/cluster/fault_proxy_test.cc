@@ -176,15 +176,15 @@ BOOST_AUTO_TEST_CASE(much_passes_whole_and_in_order_while_nobody_reads) {
   writer.join();
 }
 
-// The proxy may read any part of it in one turn. The last piece of a turn must not wait for more.
+// The proxy may read any part of it in one turn. The last chunk of a turn must not wait for more.
 BOOST_AUTO_TEST_CASE(what_piled_up_behind_a_cut_passes_whole_though_nothing_follows) {
   World world;
   const Descriptor client = world.connect();
   const Descriptor peer = world.accept();
   say(client, "hello");
   BOOST_TEST(hear(peer, 5) == "hello");
-  for (std::size_t pieces = 12; pieces <= 20; ++pieces) {
-    const std::string much(pieces * 64 * 1024, static_cast<char>('a' + pieces));
+  for (std::size_t chunks = 12; chunks <= 20; ++chunks) {
+    const std::string much(chunks * 64 * 1024, static_cast<char>('a' + chunks));
     world.with_proxy([](FaultProxy& proxy) { proxy.cut(there, Cut::silent); });
     std::thread writer = write_all(client, much);
     world.settle();
@@ -315,7 +315,7 @@ BOOST_AUTO_TEST_CASE(a_slow_link_delays_and_keeps_the_order) {
   BOOST_TEST((std::chrono::steady_clock::now() - begin >= delay));
 }
 
-BOOST_AUTO_TEST_CASE(a_lost_piece_comes_late_by_the_time_of_sending_it_again) {
+BOOST_AUTO_TEST_CASE(a_lost_chunk_comes_late_by_the_time_of_sending_it_again) {
   World world;
   const Descriptor client = world.connect();
   const Descriptor peer = world.accept();

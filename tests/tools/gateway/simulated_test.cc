@@ -124,7 +124,7 @@ class Crowd {
     etcd_.run();
     const sim::CheckResult result = sim::check_history({history_.begin(), history_.end()});
     BOOST_REQUIRE_MESSAGE(result.verdict == sim::Verdict::linearizable,
-                          sim::describe(result.piece));
+                          sim::describe(result.counterexample));
     etcd_.faults = 0;
     any_gateway().submit(redis({{"incr", "count"}}), [this](const Reply& reply) {
       const int before = std::stoi(answer_in(reply).substr(1)) - 1;

@@ -107,12 +107,12 @@ void FakeEtcd::grant(std::uint64_t lease, std::uint64_t seconds, Duration timeou
 
 void FakeEtcd::txn(const Txn& txn, Duration timeout, Done done) {
   ++txns;
-  const auto apply_and_tell = [this, txn] {
+  const auto apply_and_notify = [this, txn] {
     Response response = apply(txn);
     on_txn();
     return response;
   };
-  call(timeout, apply_and_tell, std::move(done));
+  call(timeout, apply_and_notify, std::move(done));
 }
 
 // --- the store -----------------------------------------------------------------------------------

@@ -118,9 +118,9 @@ BOOST_AUTO_TEST_CASE(ruby_and_cpp_errors_of_one_or_two_lines_are_recognized) {
 }
 
 BOOST_AUTO_TEST_CASE(a_syntax_error_is_reported_with_its_file_and_line) {
-  const std::string place = "File \"/" + std::string(200, 'a') + "/node.py\", line 3";
-  expect_trace("  " + place + "\n    def f(:\n          ^\nSyntaxError: invalid syntax\n", false, 1,
-               "SyntaxError: invalid syntax\n    " + place);
+  const std::string location = "File \"/" + std::string(200, 'a') + "/node.py\", line 3";
+  expect_trace("  " + location + "\n    def f(:\n          ^\nSyntaxError: invalid syntax\n", false,
+               1, "SyntaxError: invalid syntax\n    " + location);
   expect_trace(
       "Traceback (most recent call last):\n  File \"node.py\", line 1, in <module>\n    import "
       "log\n"

@@ -44,7 +44,7 @@ std::string line_of(const std::string& src, const std::string& dest, const std::
 /// and 2.
 std::string report_on(const std::string& line) {
   MaelstromRules rules{2};
-  rules.note_request({.src = "c1", .dest = "n0", .body = {{"msg_id", 2}}});
+  rules.record_request({.src = "c1", .dest = "n0", .body = {{"msg_id", 2}}});
   const Result<maelstrom::Message> message = maelstrom::parse_message(line.substr(line.find('{')));
   BOOST_REQUIRE(message);
   rules.check_line({{1}, 5, line}, &*message);

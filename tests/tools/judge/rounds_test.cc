@@ -125,7 +125,7 @@ BOOST_FIXTURE_TEST_CASE(held_messages_can_be_delivered_even_over_a_link_that_is_
 BOOST_FIXTURE_TEST_CASE(the_router_recognizes_a_leader_that_sends_nothing_to_its_peers,
                         RoundFixture) {
   const Nodes all{{1}, {2}, {3}, {4}, {5}};
-  router.note_served({2});
+  router.record_served({2});
   BOOST_TEST(router.busiest().value == 2U);
   for (const std::uint32_t follower : {1U, 1U, 1U, 2U, 3U}) {
     router.send({1, {{follower}, {4}}, "a forwarded request"});
@@ -284,10 +284,10 @@ BOOST_AUTO_TEST_CASE(the_judge_guesses_from_a_failed_election_that_the_program_u
     while (rounds.name() != "writes to the old and the new leader") {
       BOOST_REQUIRE(!next_has_pre_votes());
     }
-    rounds.note_failed_choice();
+    rounds.record_failed_choice();
     BOOST_TEST(next_has_pre_votes());
     if (fails_again) {
-      rounds.note_failed_choice();
+      rounds.record_failed_choice();
     }
     BOOST_TEST(next_has_pre_votes() == !fails_again);
   }

@@ -15,7 +15,7 @@ ConnectionPlan plan_for(const TestServer& server, std::uint64_t connections) {
           .connections = connections,
           .at_once = 10,
           .seconds = 0,
-          .patience = std::chrono::seconds{20}};
+          .timeout = std::chrono::seconds{20}};
 }
 
 }  // namespace
@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(interrupted_connections_are_counted) {
 BOOST_AUTO_TEST_CASE(a_server_without_answers_costs_timeout_and_no_more) {
   const TestServer server{Dialect::line, Transport::tcp, {.silent_every = 1}};
   ConnectionPlan plan = plan_for(server, 5);
-  plan.patience = std::chrono::milliseconds{10};
+  plan.timeout = std::chrono::milliseconds{10};
   const auto outcome = churn_connections(plan);
   BOOST_TEST_REQUIRE(outcome.has_value(), why_failed(outcome));
   BOOST_TEST(outcome->errors == 5U);

@@ -31,8 +31,8 @@ struct World {
     plan.mix.with_ids = true;
     plan.seconds = 60;
     plan.requests_max = ops;
-    plan.patience = std::chrono::seconds{20};
-    plan.attempt_patience = std::chrono::seconds{10};
+    plan.timeout = std::chrono::seconds{20};
+    plan.attempt_timeout = std::chrono::seconds{10};
     plan.history = path;
   }
   ~World() { std::filesystem::remove(path); }
@@ -103,7 +103,7 @@ BOOST_AUTO_TEST_CASE(an_unanswered_operation_is_asked_again_in_time) {
     const TestServer server{Dialect::line, transport, {.silent_every = 50}};
     World world;
     world.plan.target = server.target();
-    world.plan.attempt_patience = std::chrono::milliseconds{20};
+    world.plan.attempt_timeout = std::chrono::milliseconds{20};
     const Outcome outcome = world.run();
     BOOST_TEST(outcome.ops == ops, outcome.first_error.value_or(""));
     BOOST_TEST(server.ignored() > 0U);
@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(when_nobody_is_there_all_is_unavailable_and_the_run_ends) {
     world.plan.target = gone.target();
   }
   world.plan.requests_max = 8;
-  world.plan.patience = std::chrono::milliseconds{30};
+  world.plan.timeout = std::chrono::milliseconds{30};
   const Outcome outcome = world.run();
   BOOST_TEST(outcome.unavailable == 8U);
   BOOST_TEST(outcome.ops == 0U);
@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(an_operation_that_fits_no_line_is_unavailable) {
   world.plan.target = server.target();
   world.plan.clients = 1;
   world.plan.requests_max = 1;
-  world.plan.patience = std::chrono::milliseconds{30};
+  world.plan.timeout = std::chrono::milliseconds{30};
   world.plan.mix.gets_percent = 0;
   world.plan.mix.value_bytes = wire::line_bytes_max;
   BOOST_TEST(world.run().unavailable == 1U);

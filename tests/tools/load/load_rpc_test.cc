@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(an_interrupted_run_says_what_it_came_to) {
     plan.requests_max = UINT64_MAX;
     plan.seconds = 600;
     plan.rate = rate;
-    plan.patience = std::chrono::milliseconds{100};
+    plan.timeout = std::chrono::milliseconds{100};
     plan.progress = [&world](const Outcome&) {
       world.service.set_silent(true);  // calls under way must not hold it up
       BOOST_TEST(::pthread_kill(::pthread_self(), SIGINT) == 0);
@@ -153,7 +153,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_not_there_is_said_so) {
   const std::uint16_t port = host::address_of(not_listening.number()).port();
   Plan plan;
   plan.target = {Dialect::line, Transport::rpc, {{.host = "127.0.0.1", .port = port}}};
-  plan.patience = std::chrono::milliseconds{50};
+  plan.timeout = std::chrono::milliseconds{50};
   const auto load = connect_load(plan);
   BOOST_REQUIRE(load.has_error());
   BOOST_TEST(load.error().message.contains("rpc://127.0.0.1:" + std::to_string(port)));

@@ -43,7 +43,7 @@ Plan plan_for(const TestServer& server, std::uint32_t clients, std::uint32_t dep
   plan.depth = depth;
   plan.seconds = 60;
   plan.requests_max = ops;
-  plan.patience = std::chrono::seconds{20};
+  plan.timeout = std::chrono::seconds{20};
   plan.retransmit_after = std::chrono::seconds{10};
   return plan;
 }
@@ -208,7 +208,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_never_answers_ends_the_run_as_unanswered) {
   for (const Transport transport : {Transport::tcp, Transport::udp}) {
     const TestServer server{Dialect::line, transport, {.silent_every = 1}};
     Plan plan = plan_for(server, 3, 2);
-    plan.patience = std::chrono::milliseconds{30};
+    plan.timeout = std::chrono::milliseconds{30};
     plan.seconds = 0.01;
     const Outcome outcome = connected_load(plan)->run();
     BOOST_TEST(outcome.ops == 0U);
@@ -241,7 +241,7 @@ BOOST_AUTO_TEST_CASE(without_ids_the_waits_double_so_that_a_slow_server_is_heard
   Plan plan = plan_for(server, 1, 1);
   plan.requests_max = 1;
   plan.retransmit_after = std::chrono::milliseconds{1};
-  plan.patience = std::chrono::milliseconds{512};
+  plan.timeout = std::chrono::milliseconds{512};
   const Outcome outcome = connected_load(plan)->run();
   BOOST_TEST(outcome.unanswered == 1U);
   BOOST_TEST(outcome.retransmissions <= 9U);  // after 1, 2, 4 ... 256 ms at the earliest
@@ -303,7 +303,7 @@ BOOST_AUTO_TEST_CASE(an_open_loop_tells_what_a_stalled_server_kept_from_starting
   Plan plan = plan_for(server, 1, 1);
   plan.rate = 1000;
   plan.seconds = 0.05;
-  plan.patience = std::chrono::milliseconds{10};
+  plan.timeout = std::chrono::milliseconds{10};
   const Outcome outcome = connected_load(plan)->run();
   BOOST_TEST(outcome.ops == 0U);
   BOOST_TEST(outcome.unanswered == 1U);

@@ -102,9 +102,9 @@ BOOST_AUTO_TEST_CASE(a_script_is_drawn_round_and_round) {
   ClientState client = workload.client(0);
   const Bytes first{workload.draw(client, 1).requests()};
   std::uint64_t drawn = 1;
-  for (std::size_t room = workload.drawable(client); client.next != 0;
-       room = workload.drawable(client)) {
-    drawn += workload.draw(client, std::min<std::size_t>(room, 1000)).count;
+  for (std::size_t requests_left = workload.drawable(client); client.next != 0;
+       requests_left = workload.drawable(client)) {
+    drawn += workload.draw(client, std::min<std::size_t>(requests_left, 1000)).count;
   }
   BOOST_TEST(drawn >= 10'000U);
   BOOST_TEST(workload.draw(client, 1).requests() == first);

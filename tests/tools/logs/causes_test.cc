@@ -59,7 +59,7 @@ Causes causes(std::uint32_t phase, const std::vector<Step>& steps,
               std::vector<KeyInDoubt> doubts = {}, std::vector<Wait> waits = {}) {
   RunLog run;
   for (const Step& each : steps) {
-    run.see(each);
+    run.observe(each);
   }
   return Causes{{.phase = phase,
                  .nodes = 5,

@@ -58,9 +58,9 @@ std::set<std::string> events_in_sources(const std::string& folder) {
     std::string source;
     std::getline(std::ifstream{file.path()}, source, '\0');
     for (const std::string_view marker :
-         {"add(\"event\",", "coordinator_role,", "participant_role,", "note_op(", "note_hop(",
-          "note_reads(", "hop_fields(", "log_line(", "note_wait(", "note_role(Level::info,",
-          " event(", "note_bad_message("}) {
+         {"add(\"event\",", "coordinator_role,", "participant_role,", "log_op(", "log_hop(",
+          "log_reads(", "hop_fields(", "log_line(", "note_wait(", "note_role(Level::info,",
+          " event(", "log_bad_message("}) {
       add_names_after(marker, source, names);
     }
   }
@@ -70,11 +70,11 @@ std::set<std::string> events_in_sources(const std::string& folder) {
 std::unique_ptr<sim::Protocol> talkative(std::uint32_t phase) {
   if (phase == 3) {
     two_phase::TwoPhaseOptions options;
-    options.note_level = Level::debug;
+    options.log_level = Level::debug;
     return two_phase::make_simulated_two_phase(options, false);
   }
   paxos::PaxosOptions options = paxos::simulated_options();
-  options.note_level = Level::debug;
+  options.log_level = Level::debug;
   return phase == 4 ? paxos::make_simulated_paxos(options, false, false)
                     : raft::make_simulated_raft(Level::debug, false);
 }

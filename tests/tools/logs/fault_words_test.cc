@@ -37,8 +37,8 @@ class ToldCluster {
   std::string log(const std::string& fields) {
     std::string facts;
     const Step step = step_of(now += 1'000'000, fmt::format("phase={} {}", phase_, fields));
-    const std::vector<Change> changes = log_.see(step);
-    for (const Scene& scene : words.tell(step, changes, log_)) {
+    const std::vector<Change> changes = log_.observe(step);
+    for (const Scene& scene : words.describe(step, changes, log_)) {
       facts += scene.title + "; ";
       postscript = scene.postscript;
     }
@@ -107,8 +107,8 @@ BOOST_AUTO_TEST_CASE(advice_about_a_missing_peer_is_hidden_once_its_crash_was_re
 BOOST_AUTO_TEST_CASE(a_warning_on_stderr_is_hidden_if_the_log_has_the_same_text) {
   ToldCluster told{5, 3};
   BOOST_TEST(told.server(1, R"(advice why="check --peers" about=replica)") == "");
-  BOOST_TEST(told.words.tell_warning(1, "phase5_server: check --peers") == "");
-  BOOST_TEST(told.words.tell_warning(1, "phase5_server: a\x1b[2J") == "node 1: a\\x1b[2J");
+  BOOST_TEST(told.words.describe_warning(1, "phase5_server: check --peers") == "");
+  BOOST_TEST(told.words.describe_warning(1, "phase5_server: a\x1b[2J") == "node 1: a\\x1b[2J");
 }
 
 // The first few failures are reported one by one. Later failures appear only in a periodic summary.

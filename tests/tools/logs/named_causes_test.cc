@@ -26,17 +26,17 @@ namespace kv::logs {
 namespace {
 
 // An operation counts as delayed by the fault if it overlaps the fault for at least this long.
-constexpr Micros slow_least = 40'000;
+constexpr Micros slow_min = 40'000;
 constexpr std::uint32_t nodes = 5;
 
 std::unique_ptr<sim::Protocol> protocol_of(std::uint32_t phase) {
   if (phase == 3) {
     two_phase::TwoPhaseOptions options;
-    options.note_level = Level::debug;
+    options.log_level = Level::debug;
     return two_phase::make_simulated_two_phase(options, false);
   }
   paxos::PaxosOptions options = paxos::simulated_options();
-  options.note_level = Level::debug;
+  options.log_level = Level::debug;
   return phase == 4 ? paxos::make_simulated_paxos(options, false, false)
                     : raft::make_simulated_raft(Level::debug, false);
 }
@@ -88,7 +88,7 @@ class RunWriter final : public sim::NoteSink {
     const auto us = static_cast<Micros>(number_of(text("us")).value_or(0));
     const Status status = named<Status>(text("result")).value_or(Status::unknown);
     const Micros call = start_us + at - us;
-    if (std::min(at, fault_time_.end) - std::max(at - us, fault_time_.begin) >= slow_least &&
+    if (std::min(at, fault_time_.end) - std::max(at - us, fault_time_.begin) >= slow_min &&
         status <= Status::conflict) {
       operations.push_back({.what = text("verb") + " " + text("key"),
                             .op = text("op"),

@@ -144,8 +144,8 @@ BOOST_AUTO_TEST_CASE(a_reads_cost_counts_a_round_that_also_carries_entries) {
 // three members, which must apply only to the slots before 20.
 BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters) {
   Members members;
-  members.see(step_of(1, "phase=4 node=1 event=members from_slot=20 members=1,2,3,4.2,5.3"));
-  members.see(step_of(2, "phase=4 node=2 event=members from_slot=2 members=1,2,3"));
+  members.observe(step_of(1, "phase=4 node=1 event=members from_slot=20 members=1,2,3,4.2,5.3"));
+  members.observe(step_of(2, "phase=4 node=2 event=members from_slot=2 members=1,2,3"));
   BOOST_TEST(members.now().size() == 5);
   BOOST_TEST(members.voters(1, 3, 19).is_majority({1, 2}));
   BOOST_TEST(!members.voters(1, 3, 20).is_majority({1, 2}));
@@ -214,7 +214,7 @@ BOOST_AUTO_TEST_CASE(long_values_and_wide_characters_are_fitted_to_every_termina
                        "phase=2 event=answer op=c.1 verb=get key=k result=ok transport=rpc",
                        put_returns + " value=" + value});
   BOOST_TEST(times_in(narrated(lines), "GET " + value) == 1);
-  for (std::size_t columns = terminal_columns_least; columns <= terminal_columns_max; ++columns) {
+  for (std::size_t columns = terminal_columns_min; columns <= terminal_columns_max; ++columns) {
     const std::string text = narrated(lines, columns);
     BOOST_TEST(times_in(text, "色") == 60);
     for (std::string_view rest = text; !rest.empty();) {

@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(ctl_refuses_a_mistaken_change_without_sending_it) {
   cluster.at(4).cluster = "other";
   BOOST_TEST(output_has(output_of(cluster, add_fourth), "with --cluster other"));
   cluster.start_empty(4);
-  cluster.at(4).standing = DiskStanding::member;
+  cluster.at(4).state = DiskMemberState::member;
   BOOST_TEST(output_has(output_of(cluster, add_fourth), "has the data of another cluster"));
   cluster.at(4).committed.cluster = 8;
   BOOST_TEST(output_has(output_of(cluster, remove_third), "belongs to another cluster"));
@@ -140,8 +140,8 @@ BOOST_AUTO_TEST_CASE(founders_of_phase_3_that_wait_for_a_lost_disk_are_told_to_b
   for (auto& [address, status] : cluster.running) {
     status.committed.cluster = 0;
   }
-  cluster.at(1).standing = DiskStanding::founding;
-  cluster.at(2).standing = DiskStanding::waiting;
+  cluster.at(1).state = DiskMemberState::founding;
+  cluster.at(2).state = DiskMemberState::waiting;
   BOOST_TEST(output_has(output_of(cluster, {.verb = ChangeVerb::replace, .node = {2}}),
                         "the founders must begin again"));
   BOOST_TEST(cluster.asked_at.empty());
@@ -150,7 +150,7 @@ BOOST_AUTO_TEST_CASE(founders_of_phase_3_that_wait_for_a_lost_disk_are_told_to_b
 BOOST_AUTO_TEST_CASE(only_a_member_or_a_joining_node_can_be_removed) {
   FakeCluster cluster{5, 2};
   BOOST_TEST(output_of(cluster, remove_third) == "node 3 is no member: `status` lists the members");
-  cluster.at(1).members.members.push_back({{3}, "typo:1", MemberStanding::joining});
+  cluster.at(1).members.members.push_back({{3}, "typo:1", MemberState::joining});
   BOOST_TEST(output_of(cluster, remove_third).ends_with("\nok"));
 }
 

@@ -39,12 +39,12 @@ class FakeCluster final : public ClusterClient {
                                  .cluster = "quintet",
                                  .metrics = {{"feature_level_max", "1"}},
                                  .disk = 100 + node,
-                                 .standing = DiskStanding::waiting,
+                                 .state = DiskMemberState::waiting,
                                  .address = address_of(node)};
   }
 
   void admit(std::uint32_t node) {
-    at(node).standing = DiskStanding::member;
+    at(node).state = DiskMemberState::member;
     list_.members.push_back({{node}, at(node).disk, address_of(node)});
     publish();
   }
@@ -119,7 +119,7 @@ class FakeCluster final : public ClusterClient {
       status.committed = list_;
       status.members.members.clear();
       for (const DiskOfMember& member : list_.members) {
-        status.members.members.push_back({member.node, member.address, MemberStanding::voter});
+        status.members.members.push_back({member.node, member.address, MemberState::voter});
       }
     }
   }

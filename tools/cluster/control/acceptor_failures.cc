@@ -53,7 +53,7 @@ void AcceptorFailures::end_turn(const Result<>& outcome) {
         .add("what", "kill")
         .add("role", "acceptor")
         .add("why", outcome.error().message);
-    cluster_.note(Level::info, fields.text());
+    cluster_.log_event(Level::info, fields.text());
   }
   turn_.arm(random_.between(interval_min, interval_max));
 }

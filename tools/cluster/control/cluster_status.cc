@@ -18,7 +18,7 @@
 namespace kv::cluster {
 namespace {
 
-/// Scripts read these columns by their place, so new ones go to the end.
+/// Scripts read these columns by their position, so new ones go to the end.
 constexpr const char* status_columns = "{:<5} {:<9} {:>8}  {:<22} {:<22} {:<22} {:<22} ";
 
 struct StatusRow {
@@ -195,21 +195,21 @@ void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& don
                     nodes.size() * (nodes.size() - 1), links->connections(), links->bytes_passed());
   }
   for (const NodeId node : nodes) {
-    const std::size_t place = survey->rows.size();
+    const std::size_t row_index = survey->rows.size();
     const ReplicaProcess& replica = cluster.replica(node);
     survey->rows.push_back(status_row_of(node, replica));
     if (!has_views(cluster.plan()) || !replica.addresses().contains("rpc")) {
       ++survey->open;
-      ask_page(
-          cluster.loop(), replica, "/status", status_page_timeout,
-          [survey, place, is_etcd = cluster.plan().is_etcd](int status, const std::string& page) {
-            StatusRow& row = survey->rows[place];
-            row.has_page = status == HTTP_OK;
-            if (is_etcd && row.has_page) {
-              row.etcd_role = claim_of(page, "leader") ? "leader" : "follower";
-            }
-            survey->one_over();
-          });
+      ask_page(cluster.loop(), replica, "/status", status_page_timeout,
+               [survey, row_index, is_etcd = cluster.plan().is_etcd](int status,
+                                                                     const std::string& page) {
+                 StatusRow& row = survey->rows[row_index];
+                 row.has_page = status == HTTP_OK;
+                 if (is_etcd && row.has_page) {
+                   row.etcd_role = claim_of(page, "leader") ? "leader" : "follower";
+                 }
+                 survey->one_over();
+               });
     }
   }
   if (!has_views(cluster.plan())) {

@@ -44,7 +44,7 @@ Cluster::Done answer_to(const std::shared_ptr<ControlCall>& call) {
 }
 
 /// Where ROLE stands in `[for TIME] kill NODE ROLE`. Nothing for another command.
-std::optional<std::size_t> place_of_role(const std::vector<std::string>& words) {
+std::optional<std::size_t> index_of_role(const std::vector<std::string>& words) {
   const std::size_t verb = !words.empty() && words.front() == "for" ? 2 : 0;
   const bool has_role =
       verb + 2 < words.size() && words[verb] == "kill" && !words[verb + 2].contains('=');
@@ -100,7 +100,7 @@ std::string fault_line(const std::vector<std::string>& words) {
     next = 2;
   }
   const std::string& kind = words[next];
-  if (const auto role = place_of_role(words)) {
+  if (const auto role = index_of_role(words)) {
     return fmt::format("{}kill {} of {} {}", line, words[*role], words[*role - 1],
                        words_from(words, *role + 1, " "));
   }
@@ -128,7 +128,7 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   const std::string word = request.words.empty() ? "" : request.words.front();
   const std::string who = request.words.size() > 1 ? request.words[1] : "";
   const bool force = request.words.size() > 2 && request.words[2] == "force";
-  const auto tell = [call](const std::string& line) { call->say(line); };
+  const auto print_line = [call](const std::string& line) { call->say(line); };
   if (cluster_.plan().is_etcd && std::ranges::count(member_words, word) > 0) {
     call->end(Error{"the members of etcd are changed by etcdctl"});
   } else if (word == "status") {
@@ -147,12 +147,12 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   } else if (word == "add") {
     members_.add(who, force, answer_to(call, "node " + who + " is added, and votes"));
   } else if (word == "remove") {
-    members_.remove(who, force, tell,
+    members_.remove(who, force, print_line,
                     answer_to(call, (node_of(who) ? "node " : "the ") + who + " is removed"));
   } else if (word == "replace") {
-    members_.replace(who, force, tell, answer_to(call));
+    members_.replace(who, force, print_line, answer_to(call));
   } else if (word == "upgrade") {
-    members_.raise_level(word, who, tell, answer_to(call));
+    members_.raise_level(word, who, print_line, answer_to(call));
   } else if (word == "transfer") {
     members_.transfer(who, answer_to(call, "node " + who + " is the leader"));
   } else if (word == "raise") {
@@ -173,8 +173,8 @@ void ControlCommands::fault(const Call& call, const ControlRequest& request) {
     words.erase(words.begin());
   }
   // The parser knows the roles of all phases. Only the replica knows which of them it has.
-  const auto place = place_of_role(words);
-  const std::string role = place ? std::exchange(words[*place], "all") : "";
+  const auto role_index = index_of_role(words);
+  const std::string role = role_index ? std::exchange(words[*role_index], "all") : "";
   const std::string text = "nodes " + std::to_string(cluster_.size()) + "\n" +
                            (words.empty() ? "" : fault_line(words)) + "\n";
   const auto parsed = sim::parse_scenario(text, {});

@@ -109,15 +109,15 @@ void MemberCommands::take_back(NodeId node, const ChangeOutcome& failed,
         });
 }
 
-void MemberCommands::remove(const std::string& who, bool force, const Tell& tell,
+void MemberCommands::remove(const std::string& who, bool force, const PrintLine& print_line,
                             Cluster::Done done) {
   if (!who.empty() && who.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == std::string::npos) {
-    return await_role_(who, [this, who, force, tell, done = std::move(done)](NodeId node) {
+    return await_role_(who, [this, who, force, print_line, done = std::move(done)](NodeId node) {
       if (node.value == 0) {
         done(Error{"no node has the role " + who});
       } else {
-        tell(who + " is " + text_of(node));
-        remove(std::to_string(node.value), force, tell, done);
+        print_line(who + " is " + text_of(node));
+        remove(std::to_string(node.value), force, print_line, done);
       }
     });
   }
@@ -136,7 +136,7 @@ void MemberCommands::remove(const std::string& who, bool force, const Tell& tell
         });
 }
 
-void MemberCommands::replace(const std::string& who, bool force, const Tell& tell,
+void MemberCommands::replace(const std::string& who, bool force, const PrintLine& print_line,
                              const Cluster::Done& done) {
   const Result<NodeId> node = admit("replace", who);
   if (!node) {
@@ -145,7 +145,7 @@ void MemberCommands::replace(const std::string& who, bool force, const Tell& tel
   if (!cluster_.is_member(*node)) {
     return done(Error{text_of(*node) + " is no member"});
   }
-  begin(request_for(ChangeVerb::replace, *node, force), tell, passing_result_to(done));
+  begin(request_for(ChangeVerb::replace, *node, force), print_line, passing_result_to(done));
 }
 
 void MemberCommands::transfer(const std::string& who, const Cluster::Done& done) {
@@ -160,7 +160,7 @@ void MemberCommands::transfer(const std::string& who, const Cluster::Done& done)
 }
 
 void MemberCommands::raise_level(const std::string& verb, const std::string& level,
-                                 const Tell& tell, const Cluster::Done& done) {
+                                 const PrintLine& print_line, const Cluster::Done& done) {
   FeatureLevel number = 0;
   const char* const last = level.data() + level.size();
   if (!level.empty() && (std::from_chars(level.data(), last, number).ptr != last || number == 0)) {
@@ -169,28 +169,28 @@ void MemberCommands::raise_level(const std::string& verb, const std::string& lev
   if (const Result<> admitted = admit(verb); !admitted) {
     return done(admitted);
   }
-  begin({.verb = ChangeVerb::upgrade, .level = number, .timeout = raise_timeout}, tell,
+  begin({.verb = ChangeVerb::upgrade, .level = number, .timeout = raise_timeout}, print_line,
         passing_result_to(done));
 }
 
-void MemberCommands::begin(const ChangeRequest& request, const Tell& tell, Ended ended) {
+void MemberCommands::begin(const ChangeRequest& request, const PrintLine& print_line, Ended ended) {
   under_way_ = request;
   const auto may_have_begun = std::make_shared<bool>(false);
-  const Tell tell_in_loop = [this, tell](const std::string& line) {
-    if (tell) {
-      cluster_.loop().post([tell, line] { tell(line); });
+  const PrintLine print_in_loop = [this, print_line](const std::string& line) {
+    if (print_line) {
+      cluster_.loop().post([print_line, line] { print_line(line); });
     }
   };
   calls_.start(
       remote::ClusterClient::answer_timeout_default,
       [=, own = processes_for(request)](remote::ClusterClient& client) {
-        ChangeOutcome outcome = remote::change_cluster(client, request, tell_in_loop, &own);
+        ChangeOutcome outcome = remote::change_cluster(client, request, print_in_loop, &own);
         *may_have_begun = outcome.may_have_begun;
         return std::move(outcome.result);
       },
       [this, request, may_have_begun, ended = std::move(ended)](const Result<>& result) {
         under_way_.reset();
-        note_end(request, result);
+        log_end(request, result);
         ended({.result = result, .may_have_begun = *may_have_begun});
       });
 }
@@ -224,7 +224,7 @@ void MemberCommands::start_anew(NodeId node, const Cluster::Done& done) {
   });
 }
 
-void MemberCommands::note_end(const ChangeRequest& request, const Result<>& result) {
+void MemberCommands::log_end(const ChangeRequest& request, const Result<>& result) {
   wire::LogFields fields;
   fields.add("event", result ? "member_change" : "member_change_failed")
       .add("verb", name_of(request.verb))
@@ -232,7 +232,7 @@ void MemberCommands::note_end(const ChangeRequest& request, const Result<>& resu
   if (!result) {
     fields.add("why", result.error().message);
   }
-  cluster_.note(result ? Level::info : Level::error, fields.text());
+  cluster_.log_event(result ? Level::info : Level::error, fields.text());
 }
 
 }  // namespace kv::cluster

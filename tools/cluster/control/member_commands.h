@@ -21,7 +21,7 @@ class MemberCommands {
  public:
   using FindRole = std::function<void(const std::string& role, std::function<void(NodeId)>)>;
   /// Receives a line for the caller.
-  using Tell = remote::Tell;
+  using PrintLine = remote::PrintLine;
 
   /// `await_role` waits until a node has the role.
   MemberCommands(Cluster& cluster, FindRole await_role)
@@ -35,15 +35,17 @@ class MemberCommands {
   /// undone and the process ends.
   void add(const std::string& who, bool force, const Cluster::Done& done);
   /// Stops the process when the others work without it, and renames its data folder. It also
-  /// removes members that only the replicas know. If `who` is a role, `tell` first gets the node.
-  void remove(const std::string& who, bool force, const Tell& tell, Cluster::Done done);
+  /// removes members that only the replicas know. If `who` is a role, `print_line` first gets the
+  /// node.
+  void remove(const std::string& who, bool force, const PrintLine& print_line, Cluster::Done done);
   /// For a member that is damaged, or does not answer on its own disk. Stops its process, renames
   /// its data folder, and starts it with an empty one.
-  void replace(const std::string& who, bool force, const Tell& tell, const Cluster::Done& done);
+  void replace(const std::string& who, bool force, const PrintLine& print_line,
+               const Cluster::Done& done);
   void transfer(const std::string& who, const Cluster::Done& done);
-  /// `verb` is "raise" or "upgrade". Without a level, it takes the highest that all support. `tell`
-  /// gets the progress, and may be empty.
-  void raise_level(const std::string& verb, const std::string& level, const Tell& tell,
+  /// `verb` is "raise" or "upgrade". Without a level, it takes the highest that all support.
+  /// `print_line` gets the progress, and may be empty.
+  void raise_level(const std::string& verb, const std::string& level, const PrintLine& print_line,
                    const Cluster::Done& done);
 
  private:
@@ -54,12 +56,12 @@ class MemberCommands {
   /// The same for a change of the node `who`. Returns that node.
   Result<NodeId> admit(const std::string& verb, const std::string& who) const;
   remote::ChangeRequest request_for(remote::ChangeVerb verb, NodeId node, bool force) const;
-  /// `tell` may be empty.
-  void begin(const remote::ChangeRequest& request, const Tell& tell, Ended ended);
+  /// `print_line` may be empty.
+  void begin(const remote::ChangeRequest& request, const PrintLine& print_line, Ended ended);
   remote::OwnProcesses processes_for(const remote::ChangeRequest& request);
   void start_anew(NodeId node, const Cluster::Done& done);
   void take_back(NodeId node, const remote::ChangeOutcome& failed, const Cluster::Done& done);
-  void note_end(const remote::ChangeRequest& request, const Result<>& result);
+  void log_end(const remote::ChangeRequest& request, const Result<>& result);
 
   Cluster& cluster_;
   FindRole await_role_;

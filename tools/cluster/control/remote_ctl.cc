@@ -87,15 +87,15 @@ Result<> print_remote_status(remote::ClusterClient& client, bool json) {
 /// Lost output does not interrupt the change.
 Result<> make_remote_change(remote::ClusterClient& client, const ChangeRequest& request) {
   Result<> printed;
-  const remote::Tell tell = [&printed](const std::string& line) {
+  const remote::PrintLine print_line = [&printed](const std::string& line) {
     if (printed) {
       printed = host::print_now(host::fitted_for(STDOUT_FILENO, line + "\n"));
     }
   };
-  if (Result<> changed = remote::change_cluster(client, request, tell).result; !changed) {
+  if (Result<> changed = remote::change_cluster(client, request, print_line).result; !changed) {
     return changed;
   }
-  tell("ok");
+  print_line("ok");
   return printed ? printed : Error{"the change is done, but " + printed.error().message};
 }
 

@@ -47,9 +47,9 @@ struct FaultPlayer::Active {
   Cut how = Cut::silent;
   NodeId node;
   std::vector<Link> links;
-  Instant until{};  // when there must be a leader
-  Tell tell;        // receives the node behind a role
-  Tell confirm;
+  Instant until{};       // when there must be a leader
+  PrintLine print_line;  // receives the node behind a role
+  PrintLine confirm;
   FaultTarget::Done begun;
   std::function<void()> over;  // called when it has ended or will never begin
 };
@@ -57,7 +57,7 @@ struct FaultPlayer::Active {
 /// A running scenario: how many of its faults have not ended.
 struct FaultPlayer::Play {
   std::size_t left = 0;
-  Tell tell;
+  PrintLine print_line;
   FaultTarget::Done done;
   bool has_struck = false;
 
@@ -78,13 +78,13 @@ FaultPlayer::FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRol
 
 FaultPlayer::~FaultPlayer() = default;
 
-void FaultPlayer::begin(const Fault& fault, Cut how, Tell tell, FaultTarget::Done done,
-                        Tell confirm) {
+void FaultPlayer::begin(const Fault& fault, Cut how, PrintLine print_line, FaultTarget::Done done,
+                        PrintLine confirm) {
   const auto active = std::make_shared<Active>();
   active->fault = fault;
   active->how = how;
   active->until = host::run_now() + leader_timeout;
-  active->tell = std::move(tell);
+  active->print_line = std::move(print_line);
   active->confirm = std::move(confirm);
   active->begun = std::move(done);
   find_and_strike(active);
@@ -92,8 +92,8 @@ void FaultPlayer::begin(const Fault& fault, Cut how, Tell tell, FaultTarget::Don
 
 void FaultPlayer::find_and_strike(const std::shared_ptr<Active>& active) {
   const auto named = [active](const std::string& role, NodeId node) {
-    if (active->tell && node.value != 0 && !node_of(role)) {
-      active->tell(role + " is " + text_of(node));
+    if (active->print_line && node.value != 0 && !node_of(role)) {
+      active->print_line(role + " is " + text_of(node));
     }
   };
   resolve(active->fault.who, active->until, [this, active, named](NodeId who) {
@@ -159,20 +159,21 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
 void FaultPlayer::on_struck(const std::shared_ptr<Active>& active, const Result<>& struck) {
   const Fault& fault = active->fault;
   if (struck) {
-    note("fault_begins", *active, {});
+    log_event("fault_begins", *active, {});
     if (active->confirm) {
       active->confirm(confirmation_of(*active) +
                       (fault.lasts ? " for " + sim::format_duration(*fault.lasts) : ""));
     }
     in_force_.push_back(active);
-    if (const std::string left = left_out(fault, can_repeat()); !left.empty() && active->tell) {
-      active->tell(left);
+    if (const std::string left = left_out(fault, can_repeat());
+        !left.empty() && active->print_line) {
+      active->print_line(left);
     }
     if (fault.lasts) {
       after(*fault.lasts, [this, active] { end(active); });
     }
   } else {
-    note("fault_skipped", *active, struck.error().message);
+    log_event("fault_skipped", *active, struck.error().message);
   }
   if (active->begun) {
     active->begun(struck);
@@ -285,7 +286,7 @@ Result<> FaultPlayer::strike_links(const std::shared_ptr<Active>& active, NodeId
 void FaultPlayer::end(const std::shared_ptr<Active>& active) {
   if (std::erase(in_force_, active) >
       0) {  // otherwise a command has undone it, and the current fault is another one
-    note("fault_ends", *active, {});
+    log_event("fault_ends", *active, {});
     switch (active->fault.kind) {
       case FaultKind::crash:
         return end_crash(*active);
@@ -309,7 +310,7 @@ void FaultPlayer::end(const std::shared_ptr<Active>& active) {
 void FaultPlayer::end_crash(Active& active) {
   if (active.fault.damage == sim::DiskDamage::wiped && cluster_.is_down(active.node)) {
     if (const Result<> wiped = cluster_.wipe(active.node); !wiped) {
-      note("fault_skipped", active, wiped.error().message);
+      log_event("fault_skipped", active, wiped.error().message);
     }
   }
   if (has_company(active) || !cluster_.is_down(active.node)) {
@@ -329,7 +330,7 @@ void FaultPlayer::end_crash(Active& active) {
 void FaultPlayer::end_role_kill(const std::shared_ptr<Active>& active) {
   const auto finish = [this, active](const Result<>& restarted) {
     if (!restarted) {
-      note("fault_skipped", *active, "its end: " + restarted.error().message);
+      log_event("fault_skipped", *active, "its end: " + restarted.error().message);
     }
     if (active->over) {
       active->over();
@@ -347,7 +348,7 @@ void FaultPlayer::forget_role_kills(NodeId node, const std::string& role) {
     const bool ends = each->fault.kind == FaultKind::kill && each->node == node &&
                       (role == every_role || each->fault.role == role);
     if (ends) {
-      note("fault_ends", *each, {});
+      log_event("fault_ends", *each, {});
     }
     return ends;
   });
@@ -397,7 +398,7 @@ void FaultPlayer::heal_one_by_one(const Active& active) {
           [this, link, fault = active.fault, how = active.how, heals = heals_] {
             if (heals == heals_) {  // otherwise the link was healed since, and perhaps cut again
               --links_healing_;
-              cluster_.note(Level::info, sim::fault_fields("link_healed", fault, {}, {link}));
+              cluster_.log_event(Level::info, sim::fault_fields("link_healed", fault, {}, {link}));
               cluster_.links()->heal(link, how);
             }
           });
@@ -418,16 +419,16 @@ void FaultPlayer::end_weather(const std::shared_ptr<Active>& active) {
 
 /// The scenario's `network` line is in force while it is played.
 std::shared_ptr<FaultPlayer::Active> FaultPlayer::begin_network(const sim::NetworkConfig& weather,
-                                                                const Tell& tell) {
+                                                                const PrintLine& print_line) {
   if (weather == sim::NetworkConfig{}) {
     return nullptr;
   }
   if (cluster_.links() == nullptr) {
-    tell("network: skipped, there is no proxy between the replicas");
+    print_line("network: skipped, there is no proxy between the replicas");
     return nullptr;
   }
   if (const std::string left = left_out(weather, can_repeat()); !left.empty()) {
-    tell("network: " + left);
+    print_line("network: " + left);
   }
   auto active = std::make_shared<Active>();
   active->fault.weather = weather;
@@ -435,26 +436,28 @@ std::shared_ptr<FaultPlayer::Active> FaultPlayer::begin_network(const sim::Netwo
   return active;
 }
 
-void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, FaultTarget::Done done) {
+void FaultPlayer::play(const sim::Scenario& scenario, PrintLine print_line,
+                       FaultTarget::Done done) {
   if (const std::string lines = not_played(scenario, cluster_.size()); !lines.empty()) {
-    tell(lines);
+    print_line(lines);
   }
   if (scenario.faults.empty()) {
     return done(Error{"the scenario has no faults to play"});
   }
-  const auto network = begin_network(scenario.weather, tell);
+  const auto network = begin_network(scenario.weather, print_line);
   const auto finish = [this, network, done = std::move(done)](const Result<>& played) {
     network ? end_weather(network) : void();
     done(played);
   };
   const auto play = std::make_shared<Play>(
-      Play{.left = scenario.faults.size(), .tell = std::move(tell), .done = finish});
+      Play{.left = scenario.faults.size(), .print_line = std::move(print_line), .done = finish});
   for (const Fault& fault : scenario.faults) {
     const bool waits = !fault.when.empty() || !fault.until.empty();
     if (waits || sim::changes_nothing(fault, scenario)) {
       after(fault.at, [play, fault, waits] {
-        play->tell(sim::format_duration(fault.at) + " " + describe(fault) + ": skipped, " +
-                   (waits ? "only the simulator waits for events" : "its settings change nothing"));
+        play->print_line(
+            sim::format_duration(fault.at) + " " + describe(fault) + ": skipped, " +
+            (waits ? "only the simulator waits for events" : "its settings change nothing"));
         play->one_over();
       });
       continue;
@@ -466,11 +469,11 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, FaultTarget::Do
       const Fault& begun = active->fault;
       const std::string left = left_out(begun, can_repeat());
       const bool named = !begun.who.empty() && !node_of(begun.who) && active->node.value != 0;
-      play->tell(sim::format_duration(begun.at) + " " + describe(begun) +
-                 (named ? " (node " + std::to_string(active->node.value) + ")" : "") +
-                 (!struck         ? ": skipped, " + struck.error().message
-                  : !left.empty() ? ": " + left
-                                  : ""));
+      play->print_line(sim::format_duration(begun.at) + " " + describe(begun) +
+                       (named ? " (node " + std::to_string(active->node.value) + ")" : "") +
+                       (!struck         ? ": skipped, " + struck.error().message
+                        : !left.empty() ? ": " + left
+                                        : ""));
     };
     active->over = [play] { play->one_over(); };
     after(fault.at, [this, active] {
@@ -494,7 +497,7 @@ Result<> FaultPlayer::resume(NodeId node) {
         return each->node != node || each->fault.kind != FaultKind::pause;
       });
   for (auto each = over; each != in_force_.end(); ++each) {
-    note("fault_ends", **each, {});  // in the words in which it began
+    log_event("fault_ends", **each, {});  // in the words in which it began
   }
   in_force_.erase(over, in_force_.end());
   return cluster_.resume(node);
@@ -510,7 +513,7 @@ bool FaultPlayer::heal() {
   weathers_.clear();
   links_healing_ = 0;
   ++heals_;
-  cluster_.note(Level::warn, "event=healed");
+  cluster_.log_event(Level::warn, "event=healed");
   cluster_.links()->heal_all();
   return had_faults;
 }
@@ -525,7 +528,7 @@ bool FaultPlayer::can_repeat() const {
   return cluster_.links() != nullptr && cluster_.links()->can_repeat();
 }
 
-void FaultPlayer::note(const char* event, const Active& active, const std::string& why) {
+void FaultPlayer::log_event(const char* event, const Active& active, const std::string& why) {
   wire::LogFields more;
   if (active.fault.kind == FaultKind::crash && active.fault.point != sim::CrashPoint::now) {
     more.add("point_ignored", name_of(active.fault.point));
@@ -533,18 +536,19 @@ void FaultPlayer::note(const char* event, const Active& active, const std::strin
   if (!why.empty()) {
     more.add("why", why);
   }
-  cluster_.note(Level::warn, sim::fault_fields(event, active.fault, active.node, active.links) +
-                                 (more.text().empty() ? "" : " " + more.text()));
+  cluster_.log_event(Level::warn,
+                     sim::fault_fields(event, active.fault, active.node, active.links) +
+                         (more.text().empty() ? "" : " " + more.text()));
 }
 
 void FaultPlayer::after(Duration delay, std::function<void()> task) {
-  const auto place = alarms_.emplace(alarms_.end());
-  *place = std::make_shared<sockets::Alarm>(loop_, [this, place, task = std::move(task)] {
-    loop_.post([alarm = std::move(*place)] {});  // it is destroyed after its own call
-    alarms_.erase(place);
+  const auto position = alarms_.emplace(alarms_.end());
+  *position = std::make_shared<sockets::Alarm>(loop_, [this, position, task = std::move(task)] {
+    loop_.post([alarm = std::move(*position)] {});  // it is destroyed after its own call
+    alarms_.erase(position);
     task();
   });
-  (*place)->arm(std::max(delay, Duration{1}));
+  (*position)->arm(std::max(delay, Duration{1}));
 }
 
 }  // namespace kv::cluster

@@ -26,7 +26,7 @@ namespace kv::cluster {
 class FaultPlayer {
  public:
   /// Receives a line for the user.
-  using Tell = std::function<void(const std::string& line)>;
+  using PrintLine = std::function<void(const std::string& line)>;
   /// Finds the node with this role and calls with it; 0 if there is none.
   using FindRole = std::function<void(const std::string& role, std::function<void(NodeId)>)>;
   /// Ends one role of a node, or restarts it. Empty: the nodes have no roles.
@@ -40,11 +40,11 @@ class FaultPlayer {
   ~FaultPlayer();
 
   /// Starts `fault` now, and ends it after its time, if it has one. Calls `done` when it has
-  /// started, or with the reason why it was skipped. If the target is a role, `tell` first gets
-  /// the node. If there is no leader at the moment, it waits for one. Before a success, `confirm`
-  /// gets a line that says what has changed.
-  void begin(const sim::Fault& fault, Cut how, Tell tell, FaultTarget::Done done,
-             Tell confirm = {});
+  /// started, or with the reason why it was skipped. If the target is a role, `print_line` first
+  /// gets the node. If there is no leader at the moment, it waits for one. Before a success,
+  /// `confirm` gets a line that says what has changed.
+  void begin(const sim::Fault& fault, Cut how, PrintLine print_line, FaultTarget::Done done,
+             PrintLine confirm = {});
 
   /// Finds the node with this role as begin() does.
   void await_role(const std::string& role, std::function<void(NodeId)> found);
@@ -52,7 +52,7 @@ class FaultPlayer {
   /// Starts each fault at its time from now on, with the scenario's link faults. Calls `done` when
   /// the last fault has ended, or has started if it has no end. Replicas that it restarted are
   /// ready then. `done` gets an error if no fault was played.
-  void play(const sim::Scenario& scenario, Tell tell, FaultTarget::Done done);
+  void play(const sim::Scenario& scenario, PrintLine print_line, FaultTarget::Done done);
 
   /// `node` is being restarted by a command. No fault keeps it down any more.
   void restarted(NodeId node);
@@ -89,13 +89,14 @@ class FaultPlayer {
   void end_links(const std::shared_ptr<Active>& active);
   void heal_one_by_one(const Active& active);
   void end_crash(Active& active);
-  std::shared_ptr<Active> begin_network(const sim::NetworkConfig& weather, const Tell& tell);
+  std::shared_ptr<Active> begin_network(const sim::NetworkConfig& weather,
+                                        const PrintLine& print_line);
   void begin_weather(const std::shared_ptr<Active>& active);
   void end_weather(const std::shared_ptr<Active>& active);
   void resolve(const std::string& who, Instant until, std::function<void(NodeId)> found);
   void find_until(const std::string& role, Instant until, std::function<void(NodeId)> found);
   bool can_repeat() const;
-  void note(const char* event, const Active& active, const std::string& why);
+  void log_event(const char* event, const Active& active, const std::string& why);
   void after(Duration delay, std::function<void()> task);
 
   sockets::EventLoop& loop_;

@@ -71,8 +71,8 @@ std::uint16_t FaultProxy::port(Link link) const {
 
 /// A socket's path must be short, so it names the folder by a descriptor.
 Result<> FaultProxy::listen_in(const std::string& folder, const std::string& name, Link link) {
-  const host::Descriptor place{::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
-  const std::string path = "/proc/self/fd/" + std::to_string(place.number()) + "/" + name;
+  const host::Descriptor directory{::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
+  const std::string path = "/proc/self/fd/" + std::to_string(directory.number()) + "/" + name;
   sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   ::unlink(address.sun_path);

@@ -31,7 +31,7 @@ class ProxyPipe {
   bool abandoned() const;
 
  private:
-  struct Piece {
+  struct Chunk {
     Bytes bytes;
     Instant due;
   };
@@ -43,8 +43,8 @@ class ProxyPipe {
     sockets::EventPointer readable;
     sockets::EventPointer writable;
     sockets::EventPointer due;
-    std::deque<Piece> held;
-    std::size_t sent = 0;  // of the first piece
+    std::deque<Chunk> held;
+    std::size_t sent = 0;  // of the first chunk
     std::size_t held_bytes = 0;
     Instant last_due{};
     bool source_ended = false;

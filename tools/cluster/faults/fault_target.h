@@ -71,7 +71,7 @@ class FaultTarget {
   virtual FaultyLinks* links() = 0;
 
   /// Writes a line of the cluster's log.
-  virtual void note(Level level, std::string_view fields) = 0;
+  virtual void log_event(Level level, std::string_view fields) = 0;
 };
 
 }  // namespace kv::cluster

@@ -151,8 +151,9 @@ class EtcdService final : public Service {
     if (const std::uint64_t count = members_.health().replacements; count != replacements_) {
       replacements_ = count;
       dismisses_until_ = host::run_now() + dismissal_time;
-      note(Level::warn,
-           wire::LogFields{}.add("event", "clients_dismissed").add("why", why_etcd_was_replaced));
+      log_event(
+          Level::warn,
+          wire::LogFields{}.add("event", "clients_dismissed").add("why", why_etcd_was_replaced));
       const MutexLock lock{mutex_};
       if (dismiss_clients_) {
         dismiss_clients_();
@@ -170,7 +171,7 @@ class EtcdService final : public Service {
     const MemberStatus& first = members_.first_status();
     const bool leads = first.leader != 0 && first.leader == first.member;
     if (leads && std::exchange(led_term_, first.term) != first.term) {
-      note(Level::info, wire::LogFields{}.add("event", "leader").add("term", first.term));
+      log_event(Level::info, wire::LogFields{}.add("event", "leader").add("term", first.term));
     }
     advise(health.why);
     using enum host::Metric::Kind;
@@ -198,12 +199,12 @@ class EtcdService final : public Service {
     }
     has_advised_ = why.has_value();
     const std::string words = why.value_or("etcd serves again");
-    note(has_advised_ ? Level::warn : Level::info,
-         wire::LogFields{}.add("event", "advice").add("why", words));
+    log_event(has_advised_ ? Level::warn : Level::info,
+              wire::LogFields{}.add("event", "advice").add("why", words));
     host::print_warning({gateway_name, ": ", words});
   }
 
-  void note(Level level, const wire::LogFields& fields) {
+  void log_event(Level level, const wire::LogFields& fields) {
     log_.write(level, fields.text());
     log_.flush();
   }

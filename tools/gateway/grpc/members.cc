@@ -168,7 +168,7 @@ void Members::judge_health() {
       health_.is_full = health_.is_full || member.status.is_full;
       health_.is_corrupt = health_.is_corrupt || member.status.is_corrupt;
       if (cluster_ != 0 && cluster_ != member.cluster) {
-        note_replacement();
+        record_replacement();
       }
       cluster_ = member.cluster;
     }
@@ -220,12 +220,12 @@ void Members::txn(const Txn& txn, Duration timeout, Done done) {
 /// before it. A restore keeps the cluster's ID if it repeats the first token and peer addresses.
 void Members::follow_revision(Revision revision, Revision least) {
   if (revision < least) {
-    note_replacement();
+    record_replacement();
   }
   revision_ = std::max(revision_, revision);
 }
 
-void Members::note_replacement() {
+void Members::record_replacement() {
   ++health_.replacements;
   revision_ = 0;
 }

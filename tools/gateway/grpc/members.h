@@ -73,7 +73,7 @@ class Members final : public Etcd {
   void judge_health();
   void forget_alarms();
   void follow_revision(Revision revision, Revision least);
-  void note_replacement();
+  void record_replacement();
   Member* best_member();
   void call(const std::string& method, const Bytes& request, Duration timeout, Decode decode,
             Done done);

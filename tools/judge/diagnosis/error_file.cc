@@ -34,11 +34,11 @@ std::string ErrorFile::bytes_at(std::uint64_t from, std::size_t count) const {
 
 void ErrorFile::watch() {
   const std::uint64_t bytes = file_bytes();
-  if (bytes >= bytes_read_ && bytes < bytes_read_ + piece_bytes_max) {
+  if (bytes >= bytes_read_ && bytes < bytes_read_ + chunk_bytes_max) {
     return;
   }
   follow_truncation();
-  search(bytes_at(bytes_read_, piece_bytes_max), piece_lines_max);
+  search(bytes_at(bytes_read_, chunk_bytes_max), chunk_lines_max);
   if (bytes > bytes_max_) {
     empty();
   }
@@ -116,15 +116,15 @@ void ErrorFile::empty() {
 void ErrorFile::read_to_end(std::uint64_t searched_bytes_max) {
   follow_truncation();
   for (const std::uint64_t end = file_bytes(); bytes_read_ < end;) {
-    const std::string piece = bytes_at(bytes_read_, piece_bytes_max);
-    if (piece.empty()) {
+    const std::string chunk = bytes_at(bytes_read_, chunk_bytes_max);
+    if (chunk.empty()) {
       break;
     }
-    if (bytes_read_ + piece.size() + searched_bytes_max > end) {
-      search(piece);
+    if (bytes_read_ + chunk.size() + searched_bytes_max > end) {
+      search(chunk);
     } else {
-      lines_ += static_cast<std::uint64_t>(std::ranges::count(piece, '\n'));
-      skip_to(bytes_read_ + piece.size());
+      lines_ += static_cast<std::uint64_t>(std::ranges::count(chunk, '\n'));
+      skip_to(bytes_read_ + chunk.size());
     }
   }
   if (!partial_.empty()) {
@@ -151,13 +151,13 @@ std::string ErrorFile::traces_text(std::string_view node, std::set<std::string>&
   read_to_end(2 * bytes_max_);
   std::string text;
   for (const StackTrace* const trace : {traces_.first(), traces_.last()}) {
-    if (trace == nullptr || !reported.insert(trace->reason + trace->place).second) {
+    if (trace == nullptr || !reported.insert(trace->reason + trace->location).second) {
       continue;
     }
     text += fmt::format("\n{} has {}. The trace is {}{}{}{}{}", node,
                         trace->ends_a_thread ? "lost a thread" : "printed an error",
                         location_text(*trace), trace->reason.empty() ? "" : ": ", trace->reason,
-                        trace->place.empty() ? "" : "\n    ", trace->place);
+                        trace->location.empty() ? "" : "\n    ", trace->location);
   }
   return text;
 }

@@ -19,11 +19,11 @@ class ErrorFile {
   static constexpr std::size_t line_bytes_max = 4096;
   // One call of watch() searches at most this much, because the judge delivers no messages during
   // the search.
-  static constexpr std::size_t piece_bytes_max = std::size_t{64} * 1024;
-  static constexpr std::uint64_t piece_lines_max = 1000;
+  static constexpr std::size_t chunk_bytes_max = std::size_t{64} * 1024;
+  static constexpr std::uint64_t chunk_lines_max = 1000;
   /// If the program writes faster than watch() searches, the search skips ahead. Before the file is
   /// emptied or the node restarts, ErrorFile then searches only this many bytes at the file's end.
-  static constexpr std::size_t tail_bytes_max = 2 * piece_bytes_max;
+  static constexpr std::size_t tail_bytes_max = 2 * chunk_bytes_max;
 
   ErrorFile() = default;
   /// The node appends to `path`. The file is emptied when it grows beyond `bytes_max`.

@@ -22,7 +22,7 @@ bool is_json_integer(const boost::json::value& value) {
 
 }  // namespace
 
-void MaelstromRules::note_request(const maelstrom::Message& request) {
+void MaelstromRules::record_request(const maelstrom::Message& request) {
   if (number_after('c', request.src)) {
     last_msg_ids_[request.src] = request.number("msg_id").value_or(0);
   }

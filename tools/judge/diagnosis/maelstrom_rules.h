@@ -25,7 +25,7 @@ class MaelstromRules {
   explicit MaelstromRules(std::uint32_t nodes) : nodes_(nodes) {}
 
   /// Call this for each request that a node gets. Each client numbers its requests from 1.
-  void note_request(const maelstrom::Message& request);
+  void record_request(const maelstrom::Message& request);
   /// Checks one line of a node's output. `message` is the parsed line, or null if the line is
   /// empty.
   void check_line(const Line& line, const maelstrom::Message* message);

@@ -17,8 +17,9 @@ constexpr std::uint64_t lines_between_max = 50;
 /// An exception's message may have several lines, so its first frame may follow up to this many
 /// lines later.
 constexpr std::uint64_t message_lines_max = 30;
-/// Node prints the place of an error, the source line, a marker, an empty line, and the exception.
-constexpr std::uint64_t source_place_lines_max = 4;
+/// Node prints the location of an error, the source line, a marker, an empty line, and the
+/// exception.
+constexpr std::uint64_t source_location_lines_max = 4;
 
 bool has_phrase(std::string_view line, Phrases phrases) {
   return std::ranges::any_of(phrases,
@@ -75,7 +76,7 @@ bool ends_with_line_number(std::string_view text) {
   return before.size() < text.size() && (before.ends_with(':') || before.ends_with(" line "));
 }
 
-/// Whether Ruby, a shell or Java refuses a source file in this line, which names the place.
+/// Whether Ruby, a shell or Java refuses a source file in this line, which names the location.
 bool is_syntax_error(std::string_view line) {
   const std::size_t end = line.find(has_phrase(line, {".java:"}) ? ": error: " : ": syntax error");
   return end != std::string_view::npos && ends_with_line_number(line.substr(0, end));
@@ -114,8 +115,8 @@ void StackTraces::read(std::string_view line, std::uint64_t number) {
   last_words_.assign(line);
   last_unindented_.assign(line);
   if (begins_with_phrase(line, {"/", "file://"}) && ends_with_line_number(line)) {
-    source_place_.assign(line);
-    source_place_line_ = number;
+    source_location_.assign(line);
+    source_location_line_ = number;
   }
   if (has_phrase(line, {"Error", "Exception"})) {
     exception_.assign(line);
@@ -141,8 +142,8 @@ bool StackTraces::begin_trace(std::string_view line, std::uint64_t number) {
         add_reason(last_unindented_);
       }
       if (exception_.starts_with("SyntaxError") &&
-          exception_line_ <= source_place_line_ + source_place_lines_max) {
-        last_->place = excerpt_of(source_place_, reason_bytes_max);
+          exception_line_ <= source_location_line_ + source_location_lines_max) {
+        last_->location = excerpt_of(source_location_, reason_bytes_max);
       }
       read_frame(without_indent(line));
     }
@@ -217,8 +218,8 @@ bool StackTraces::continue_trace(std::string_view line) {
 bool StackTraces::continue_python_trace(std::string_view line) {
   const std::string_view words = without_indent(line);
   if (words.starts_with("File \"")) {
-    if (last_->place.empty() || !has_phrase(words, {"/lib/python"})) {
-      last_->place = excerpt_of(words, reason_bytes_max);
+    if (last_->location.empty() || !has_phrase(words, {"/lib/python"})) {
+      last_->location = excerpt_of(words, reason_bytes_max);
     }
     awaits_ = Awaits::python_exception;
     return true;
@@ -226,7 +227,7 @@ bool StackTraces::continue_python_trace(std::string_view line) {
   const bool is_in_group = line.starts_with("  | ") && !line.starts_with("  |  ");
   const std::string_view name = is_in_group || !is_indented(line) ? class_name_in(words) : "";
   const bool is_sure = has_phrase(name, {"Error", "Exception"});
-  const bool follows_frames = awaits_ == Awaits::python_exception && !last_->place.empty();
+  const bool follows_frames = awaits_ == Awaits::python_exception && !last_->location.empty();
   if (is_sure || (!name.empty() && follows_frames)) {
     last_->reason = excerpt_of(words, reason_bytes_max);
     awaits_ = is_sure ? Awaits::frames : Awaits::likelier_exception;
@@ -246,8 +247,8 @@ void StackTraces::read_frame(std::string_view frame) {
   const bool is_frame = frame.starts_with("at ") || has_phrase(frame, {".go:"});
   const bool is_of_runtime = has_phrase(
       frame, {"/runtime/", "/rustc/", "at java.base/", "node:internal", "(node:", "<anonymous>)"});
-  if (last_->place.empty() && is_frame && !is_of_runtime) {
-    last_->place = excerpt_of(frame, reason_bytes_max);
+  if (last_->location.empty() && is_frame && !is_of_runtime) {
+    last_->location = excerpt_of(frame, reason_bytes_max);
   }
 }
 

@@ -14,7 +14,7 @@ struct StackTrace {
   std::uint64_t line = 0;      // the number of the trace's first line
   bool ends_a_thread = false;  // the trace ends a thread other than the main thread
   std::string reason{};        // the error message, without control characters
-  std::string place{};         // the program's innermost frame, unless `reason` names it
+  std::string location{};      // the program's innermost frame, unless `reason` names it
   std::string text{};          // the whole trace, as the program printed it
 };
 
@@ -64,9 +64,10 @@ class StackTraces {
   // trace has begun.
   std::string exception_;
   std::uint64_t exception_line_ = 0;
-  /// Node prints the place of a syntax error, such as "/a.js:3", a few lines above the exception.
-  std::string source_place_;
-  std::uint64_t source_place_line_ = 0;
+  /// Node prints the location of a syntax error, such as "/a.js:3", a few lines above the
+  /// exception.
+  std::string source_location_;
+  std::uint64_t source_location_line_ = 0;
   std::string last_unindented_;  // this line may be the exception's message
 };
 

@@ -24,7 +24,7 @@ class ProgressCheck {
   Request* tick(Duration now);
   void on_answer(Duration now, const Request& request);
   /// Records a stall: the operating system has not scheduled the judge for the duration `time`.
-  void note_stall(Duration time) { stalled_ += time; }
+  void record_stall(Duration time) { stalled_ += time; }
 
   /// While this is true, the ordinary clients must begin no requests.
   bool is_quiet(Duration now) const;

@@ -81,7 +81,7 @@ void TestPlayer::begin_step(Instant now) {
 
 bool TestPlayer::play_step(Instant now, Duration stall) {
   if (check_) {
-    check_->note_stall(stall);
+    check_->record_stall(stall);
     if (Request* const request = check_->tick(now - record_.began)) {
       actions_.send({request});
     }
@@ -115,7 +115,7 @@ bool TestPlayer::play_rounds(Instant now) {
   record_.has_chosen_leader |= latest == Rounds::Kind::choice && rounds_.has_set_up();
   if (rounds_begun_ > run_.preparation.size()) {
     const std::size_t played = rounds_begun_ - run_.preparation.size();
-    note_played_round();
+    record_played_round();
     const bool is_late =
         played % run_.rounds.size() == 0 && (is_slow || now - began_ > passes_begin_within);
     if (is_late || rounds_begun_ == plan.size() || is_refuted(clients_)) {
@@ -138,7 +138,7 @@ bool TestPlayer::play_rounds(Instant now) {
 /// correct program may stall while the judge drops or holds its messages. So this function inserts
 /// a step that keeps only the partition, and demands progress of the majority.
 bool TestPlayer::end_stalled_round() {
-  note_played_round();
+  record_played_round();
   const Nodes apart = rounds_.apart();
   const Nodes others = without(nodes_, apart);
   Stage stage{.words = "too few writes succeeded in time during this round: end all faults",
@@ -155,7 +155,7 @@ bool TestPlayer::end_stalled_round() {
 
 /// Records the latest round as played, if the nodes got into the situation that the round tests.
 /// Preparatory rounds and plain elections don't count.
-void TestPlayer::note_played_round() {
+void TestPlayer::record_played_round() {
   has_played_round_ |= rounds_begun_ > run_.preparation.size() &&
                        run_.plan()[rounds_begun_ - 1] != Rounds::Kind::election &&
                        rounds_.has_set_up();
@@ -173,7 +173,7 @@ bool TestPlayer::end_rounds(std::string_view why) {
 /// A request that arrived before the partition proves nothing, because its messages may have
 /// reached a majority. The test continues after such a write, so that a wrong read or a broken rule
 /// can show the cause.
-void TestPlayer::note_minority_write(const Request& request) {
+void TestPlayer::record_minority_write(const Request& request) {
   const Nodes& apart = steps_[std::min(step_, steps_.size() - 1)].stage.apart;
   const Instant called = record_.instant_of(request.operation.call);
   if (called < unchanged_since_ || std::ranges::count(apart, request.node) == 0 ||
@@ -192,7 +192,7 @@ void TestPlayer::note_minority_write(const Request& request) {
 
 void TestPlayer::on_answer(Instant now, const Request& request) {
   if (run_.forbids_minority_writes && request.has_written() && !record_.minority_write) {
-    note_minority_write(request);
+    record_minority_write(request);
   }
   if (request.has_written() && ++writes_ == 1 && step_ == 0) {
     rounds_.time_first_election(now - began_);

@@ -34,8 +34,8 @@ class TestPlayer {
   bool play_rounds(Instant now);
   bool end_stalled_round();
   bool end_rounds(std::string_view why);
-  void note_played_round();
-  void note_minority_write(const Request& request);
+  void record_played_round();
+  void record_minority_write(const Request& request);
 
   const TestRun run_;
   const Nodes nodes_;

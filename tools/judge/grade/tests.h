@@ -68,10 +68,10 @@ struct GradedTest {
   std::vector<TestRun> runs;
 };
 
-inline constexpr std::uint32_t graded_nodes_least = 3;
+inline constexpr std::uint32_t graded_nodes_min = 3;
 inline constexpr std::size_t tests_before_rounds = 9;
 
-/// `nodes` must be at least graded_nodes_least. The names of the tests are the same for any number
+/// `nodes` must be at least graded_nodes_min. The names of the tests are the same for any number
 /// of nodes.
 std::vector<GradedTest> graded_tests(std::uint32_t nodes, bool kills);
 

@@ -157,7 +157,7 @@ struct VoterRule {
     if (message.kind == RaftMessage::request_vote) {
       at_delivery[&message] = log;
     } else if (message.kind == RaftMessage::append_entries) {
-      note_overlap(message, log);
+      record_overlap(message, log);
       log.end = message.term == log.term ? std::min(log.end, message.position) : std::nullopt;
       log.term = std::max(log.term, message.term);
       log.latest_append = &message;
@@ -166,7 +166,7 @@ struct VoterRule {
     }
   }
 
-  static void note_overlap(const RaftMessage& append, ShownLog& log) {
+  static void record_overlap(const RaftMessage& append, ShownLog& log) {
     if (!std::exchange(log.has_open_appends, true)) {
       log.kept_by_overlap = {raft_number_max, raft_number_max};
     } else if (log.latest_append != nullptr && log.latest_append->term == append.term) {

@@ -24,19 +24,19 @@ using Supporters = std::map<NodeId, Support>;
 class LeaderRules {
  public:
   LeaderRules(const RaftTrace& trace, Findings& findings) : trace_(trace), findings_(findings) {
-    std::int64_t previous_least = raft_number_max;
-    std::int64_t commit_least = raft_number_max;
+    std::int64_t previous_min = raft_number_max;
+    std::int64_t commit_min = raft_number_max;
     for (const auto& [number, message] : trace.messages()) {
       has_elections_ |= message.kind == RaftMessage::request_vote;
       if (message.position && message.leader_commit) {
-        previous_least = std::min(previous_least, message.position->index);
-        commit_least = std::min(commit_least, *message.leader_commit);
+        previous_min = std::min(previous_min, message.position->index);
+        commit_min = std::min(commit_min, *message.leader_commit);
       }
     }
     // Some programs number their entries from 0, but send the count of committed entries as
     // leader_commit. With an empty log, they send prev_log_index -1 and leader_commit 0. In all
     // other programs, the lowest values of both fields are equal.
-    commit_offset_ = commit_least > previous_least ? 1 : 0;
+    commit_offset_ = commit_min > previous_min ? 1 : 0;
   }
 
   void on_printed(const RaftMessage& message) {

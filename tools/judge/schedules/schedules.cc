@@ -16,7 +16,7 @@ using std::chrono::milliseconds;
 
 /// A program that recovers from a fault faster than this is assumed to have no leader. It gets only
 /// short bursts of writes, because many writes to one key may livelock it.
-constexpr Duration election_least = milliseconds{100};
+constexpr Duration election_min = milliseconds{100};
 /// The number of keys that are read back after the leader has been deposed. It is small, because a
 /// program may append each read to its log. The deposed leader's log must stay the longest: a later
 /// round tests that its uncommitted entries are replaced all the same.
@@ -33,7 +33,7 @@ Schedules::Schedules(Nodes order, Duration election)
       round_trip_(std::clamp<Duration>(election / 10, milliseconds{40}, milliseconds{200})),
       tolerated_silence_(std::clamp<Duration>(election / 3, milliseconds{200}, milliseconds{900})),
       timeout_max_(2 * election + milliseconds{200}),
-      long_burst_(election < election_least ? short_burst : std::uint32_t{Clients::burst_writes}) {}
+      long_burst_(election < election_min ? short_burst : std::uint32_t{Clients::burst_writes}) {}
 
 // --- parts of rounds -----------------------------------------------------------------------------
 

@@ -14,7 +14,7 @@ RpcAttempts::RpcAttempts(const Plan& plan)
 void RpcAttempts::connect(Connection& connection, std::size_t target) {
   const rpc::RpcClient::Options options{.servers = {plan_.target.endpoints[target]},
                                         .loop = loop_,
-                                        .connect_patience = plan_.attempt_patience,
+                                        .connect_timeout = plan_.attempt_timeout,
                                         .tls = plan_.access.security.tls,
                                         .waits_for_hello = true,
                                         .password = plan_.access.password};

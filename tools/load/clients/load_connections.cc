@@ -94,7 +94,7 @@ class Opener {
       slot.socket = std::move(*socket);
       slot.asked = false;
       slot.received.clear();
-      slot.deadline = now + plan_.patience;
+      slot.deadline = now + plan_.timeout;
       epoll_event event{};
       event.events = EPOLLIN | EPOLLOUT | EPOLLET;
       event.data.u64 = index;

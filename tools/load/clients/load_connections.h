@@ -18,7 +18,7 @@ struct ConnectionPlan {
   std::uint32_t at_once = 50;  // how many connections may be opening at a time
   /// Idle: how long to keep them; opening and closing: the duration, at a steady rate.
   double seconds = 0;
-  Duration patience = std::chrono::seconds{5};  // for each connection's answer
+  Duration timeout = std::chrono::seconds{5};  // for each connection's answer
 };
 
 struct ConnectionOutcome {

@@ -46,7 +46,7 @@ Outcome Driver::play(const Pacer::Plan& pace, std::uint32_t depth) {
     if (now >= tick_at) {
       interrupts.came() ? pacer_->stop(now) : void();
       on_tick(now);
-      tell_progress(now);
+      report_progress(now);
       tick_at = now + tick;
     }
   }
@@ -57,7 +57,7 @@ Outcome Driver::play(const Pacer::Plan& pace, std::uint32_t depth) {
   return std::exchange(outcome_, Outcome{});
 }
 
-void Driver::tell_progress(Moment now) {
+void Driver::report_progress(Moment now) {
   if (plan_.progress && !filling_ && now >= told_at_ + progress_interval) {
     outcome_.seconds = seconds_between(begun_, now);
     plan_.progress(outcome_);
@@ -75,8 +75,9 @@ bool Driver::start_one(ClientIndex client, Moment now) {
   // In the open loop, due requests are distributed over all idle clients.
   const std::uint64_t share =
       pacer_->is_open_loop() && depth_ > 1 ? pacer_->due(now) / (idle_.size() + 1) + 1 : depth_;
-  const std::uint64_t room = filling_ ? depth_ : drawable(client);
-  const Pacer::Leave leave = pacer_->take(now, std::min<std::uint64_t>({share, depth_, room}));
+  const std::uint64_t requests_left = filling_ ? depth_ : drawable(client);
+  const Pacer::Leave leave =
+      pacer_->take(now, std::min<std::uint64_t>({share, depth_, requests_left}));
   if (leave.count == 0) {
     return false;
   }
@@ -133,7 +134,7 @@ bool Driver::is_done(Moment now) {
   }
   const Moment from =
       pacer_->end() == Moment::max() ? progress_at_ : std::max(progress_at_, pacer_->end());
-  if (now - from <= plan_.patience) {
+  if (now - from <= plan_.timeout) {
     return false;
   }
   abandon();

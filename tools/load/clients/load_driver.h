@@ -61,7 +61,7 @@ class Driver : public Load {
  private:
   Outcome play(const Pacer::Plan& pace, std::uint32_t depth);
   void start_idle(Moment now);
-  void tell_progress(Moment now);
+  void report_progress(Moment now);
   bool start_one(ClientIndex client, Moment now);
   void wait(Moment now);
   bool is_done(Moment now);

@@ -31,7 +31,7 @@ RpcLoad::RpcLoad(const Plan& plan)
     : plan_(plan),
       call_timeout_(std::chrono::duration_cast<Duration>(
                         std::chrono::duration<double>(std::min(plan.seconds, 1e6))) +
-                    plan.patience),
+                    plan.timeout),
       run_("bench-" + std::to_string(std::random_device{}())),
       noise_(plan.mix.value_bytes + value_starts, ' '),
       random_(plan.mix.seed),
@@ -64,7 +64,7 @@ Result<> RpcLoad::connect_all() {
   for (std::uint32_t i = 0; i < plan_.clients; ++i) {
     clients_.push_back(make_client(i));
     clients_.back()->call(
-        rpc::server_health, rpc::Nothing{}, {}, plan_.patience,
+        rpc::server_health, rpc::Nothing{}, {}, plan_.timeout,
         [&](rpc::Answered<rpc::Health>&& health) {
           ++answered;
           if (!health.answer) {
@@ -119,7 +119,7 @@ Outcome RpcLoad::play(const Pacer::Plan& pace, std::uint32_t depth) {
     }
     if (now_ >= tick_at) {
       interrupts.came() ? pacer_->stop(now_) : void();
-      tell_progress(pace.begin);
+      report_progress(pace.begin);
       tick_at = now_ + rpc_tick;
       timer.expires_at(tick_at);
       timer.async_wait([](boost::system::error_code) {});  // wakes the loop
@@ -201,7 +201,7 @@ void RpcLoad::judge(const Slot& slot, const rpc::CallResult& result,
 }
 
 bool RpcLoad::is_done(Moment now) {
-  if (pacer_->end() != Moment::max() && now - pacer_->end() > plan_.patience) {
+  if (pacer_->end() != Moment::max() && now - pacer_->end() > plan_.timeout) {
     for (std::uint32_t i = 0; i < plan_.clients; ++i) {
       clients_[i] = make_client(i);  // the old one ends its calls
     }
@@ -209,7 +209,7 @@ bool RpcLoad::is_done(Moment now) {
   return under_way_ == 0 && pacer_->is_over(now);
 }
 
-void RpcLoad::tell_progress(Moment begun) {
+void RpcLoad::report_progress(Moment begun) {
   if (plan_.progress && !filling_ && now_ >= told_at_ + progress_interval) {
     outcome_.seconds = seconds_between(begun, now_);
     plan_.progress(outcome_);

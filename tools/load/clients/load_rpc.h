@@ -48,7 +48,7 @@ class RpcLoad final : public Load {
   void on_done(Slot& slot, const rpc::CallResult& result, const std::optional<Reply>& reply);
   void judge(const Slot& slot, const rpc::CallResult& result, const std::optional<Reply>& reply);
   bool is_done(Moment now);
-  void tell_progress(Moment begun);
+  void report_progress(Moment begun);
   Nanoseconds wait_max(Moment now) const;
   const rpc::Metadata& metadata_of(std::uint32_t client);
   void renew_session(const Slot& slot);

@@ -16,8 +16,8 @@ constexpr std::size_t fill_batch_bytes = 64 * 1024;
 constexpr std::size_t fill_depth_max = 64;
 constexpr Nanoseconds reconnect_pause = std::chrono::milliseconds{100};
 
-// Edge-triggered: the kernel need not check a drained socket again, and reports room for output
-// only after a failed send.
+// Edge-triggered: the kernel need not check a drained socket again, and reports buffer space for
+// output only after a failed send.
 constexpr std::uint32_t events_wanted = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
 constexpr std::uint32_t events_of_end = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
 
@@ -227,7 +227,7 @@ void TcpLoad::examine(ClientIndex index, ByteView bytes) {
       ++outcome().ops;
     } else {
       outcome().count_wrong_answer(plan().mix.dialect, got, wanted);
-      client.state.note_wrong_answer(got);
+      client.state.record_wrong_answer(got);
     }
     client.examined_bytes += length;
     ++client.examined_answers;

@@ -19,7 +19,7 @@ UdpLoad::UdpLoad(const Plan& plan, Descriptor epoll, std::vector<host::SocketAdd
       addresses_(std::move(addresses)),
       clients_(plan.clients),
       buffers_(std::min<std::size_t>(plan.depth, messages_max), Bytes(datagram_bytes_max, '\0')),
-      pieces_(messages_max),
+      iovecs_(messages_max),
       messages_(messages_max) {}
 
 Result<> UdpLoad::connect_all() {
@@ -51,7 +51,7 @@ void UdpLoad::start(ClientIndex index, const Pacer::Leave& leave, Moment now) {
   client.answered.assign(leave.count, false);
   client.open = leave.count;
   client.retransmit_at = now + plan().retransmit_after;
-  client.give_up_at = now + plan().patience;
+  client.give_up_at = now + plan().timeout;
   send_open(client);
 }
 
@@ -66,9 +66,9 @@ void UdpLoad::send_open(Client& client) {
   for (std::size_t i = 0; i < client.batch.count; ++i) {
     if (!client.answered[i]) {
       const ByteView request = client.batch.request(i);
-      pieces_[count] = {const_cast<char*>(request.data()), request.size()};
+      iovecs_[count] = {const_cast<char*>(request.data()), request.size()};
       messages_[count] = {};
-      messages_[count].msg_hdr.msg_iov = &pieces_[count];
+      messages_[count].msg_hdr.msg_iov = &iovecs_[count];
       messages_[count].msg_hdr.msg_iovlen = 1;
       ++count;
     }
@@ -105,9 +105,9 @@ std::size_t UdpLoad::receive(Client& client) {
     return lengths_.size();
   }
   for (std::size_t i = 0; i < buffers_.size(); ++i) {
-    pieces_[i] = {buffers_[i].data(), buffers_[i].size()};
+    iovecs_[i] = {buffers_[i].data(), buffers_[i].size()};
     messages_[i] = {};
-    messages_[i].msg_hdr.msg_iov = &pieces_[i];
+    messages_[i].msg_hdr.msg_iov = &iovecs_[i];
     messages_[i].msg_hdr.msg_iovlen = 1;
   }
   const int count = recvmmsg(client.socket.number(), messages_.data(),
@@ -131,7 +131,7 @@ bool UdpLoad::accept(ClientIndex index, ByteView datagram, Moment now) {
     ++outcome().ops;
   } else {
     outcome().count_wrong_answer(plan().mix.dialect, datagram, wanted);
-    client.state.note_wrong_answer(datagram);
+    client.state.record_wrong_answer(datagram);
   }
   record(client.leave, request, now);
   client.answered[request] = true;
@@ -185,7 +185,7 @@ void UdpLoad::retransmit(ClientIndex index, Moment now) {
   }
   outcome().retransmissions += client.open;
   // Without IDs, the client waits as long again as it has waited so far, but not past its timeout.
-  const Moment first_sent = client.give_up_at - plan().patience;
+  const Moment first_sent = client.give_up_at - plan().timeout;
   const Moment doubled = std::min<Moment>(now + (now - first_sent), client.give_up_at);
   client.retransmit_at = marked_ ? now + plan().retransmit_after : doubled;
   send_open(client);

@@ -60,7 +60,7 @@ class UdpLoad final : public Driver {
   std::vector<host::SocketAddress> addresses_;
   std::vector<Client> clients_;
   std::vector<Bytes> buffers_;
-  std::vector<iovec> pieces_;
+  std::vector<iovec> iovecs_;
   std::vector<mmsghdr> messages_;
   std::vector<unsigned> lengths_;
 };

@@ -54,9 +54,9 @@ std::string verdict_text(const logs::Group& group) {
       return "linearizable: " + summary(judgement.result) + "\n";
     case logs::Verdict::no:
       return "not linearizable: of " + summary(judgement.result) + ", nothing explains " +
-             (judgement.result.piece.size() == 1
+             (judgement.result.counterexample.size() == 1
                   ? "this one"
-                  : "these " + std::to_string(judgement.result.piece.size())) +
+                  : "these " + std::to_string(judgement.result.counterexample.size())) +
              ":\n" + judgement.why;
     case logs::Verdict::nothing_to_judge:
       return "cannot tell: there are no operations in the input: pass a history or a client's "

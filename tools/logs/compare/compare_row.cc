@@ -29,9 +29,9 @@ constexpr std::uint64_t failed_one_in = 20;
 constexpr std::uint64_t missing_without_note_one_in = 5;
 /// A run without a history file counts as "under load", not as "by hand", if it reaches all three
 /// of these minimums.
-constexpr std::uint64_t load_operations_least = 200;
-constexpr double load_per_second_least = 10;
-constexpr Micros load_us_least = 500'000;
+constexpr std::uint64_t load_operations_min = 200;
+constexpr double load_per_second_min = 10;
+constexpr Micros load_us_min = 500'000;
 /// The time allowed for an election. A shorter outage may end before the replicas have a new
 /// leader. So if no write succeeds in such an outage, that alone does not show that the majority is
 /// stuck.
@@ -121,9 +121,8 @@ HopelessTimes hopeless_times_of(const Group& group) {
 bool is_excused(const Group& group, const Interval& outage, const HopelessTimes& hopeless) {
   bool any = false;
   for (const Outcome& write : group.outcomes().all()) {
-    const bool is_hindered =
-        (!is_good(write.status) && write.status != Status::bad_request) ||
-        write.when.end - write.when.begin >= OperationStats::drawn_outage_least;
+    const bool is_hindered = (!is_good(write.status) && write.status != Status::bad_request) ||
+                             write.when.end - write.when.begin >= OperationStats::drawn_outage_min;
     if (!changes_something(write.verb) || !is_hindered || (!write.is_answered && write.node == 0) ||
         write.when.begin < outage.begin || write.when.begin >= outage.end) {
       continue;
@@ -206,9 +205,9 @@ double quantile_in_us(const load::Histogram& latency, double share) {
 }
 
 bool is_load(const OperationStats& operations) {
-  return operations.asked() >= load_operations_least &&
-         operations.per_second(operations.answered()) >= load_per_second_least &&
-         total_length(operations.spans()) >= load_us_least;
+  return operations.asked() >= load_operations_min &&
+         operations.per_second(operations.answered()) >= load_per_second_min &&
+         total_length(operations.spans()) >= load_us_min;
 }
 
 Speed speed_of(const OperationStats& operations, const load::Histogram& latency) {

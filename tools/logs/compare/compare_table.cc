@@ -285,7 +285,7 @@ std::string proof_text(const Judgement& judgement) {
   constexpr std::size_t indent = 6;
   std::string text;
   std::string_view rest = judgement.why;
-  std::vector<std::string_view> lines(judgement.result.piece.size());
+  std::vector<std::string_view> lines(judgement.result.counterexample.size());
   std::size_t begin = SIZE_MAX;  // the indentation that all lines share
   for (std::string_view& line : lines) {
     line = take_item(rest, '\n');
@@ -306,17 +306,20 @@ std::string proof_text(const Judgement& judgement) {
 
 std::string notes_text(const Row& row, Details details) {
   std::string text;
-  const auto note = [&](const std::string& words) { text += paragraph(row.name + ": " + words); };
+  const auto add_note = [&](const std::string& words) {
+    text += paragraph(row.name + ": " + words);
+  };
   if (row.not_understood > 0) {
-    note(fmt::format("{} lines were not understood as log or history lines", row.not_understood));
+    add_note(
+        fmt::format("{} lines were not understood as log or history lines", row.not_understood));
   }
-  std::ranges::for_each(row.notes, note);
+  std::ranges::for_each(row.notes, add_note);
   if (const std::uint64_t failures = row.experiment.other_failures; failures > 0) {
-    note(fmt::format("{} operation{} failed while no server was down", failures,
-                     failures == 1 ? "" : "s"));
+    add_note(fmt::format("{} operation{} failed while no server was down", failures,
+                         failures == 1 ? "" : "s"));
   }
   if (row.linearizable.one_key_in > 1) {
-    note(fmt::format(
+    add_note(fmt::format(
         "only one key in {} was checked, because the run has too many operations to keep in memory",
         row.linearizable.one_key_in));
   }
@@ -326,7 +329,7 @@ std::string notes_text(const Row& row, Details details) {
     text += paragraph(row.name + " is not linearizable; nothing explains these:") +
             proof_text(row.linearizable);
   } else if (row.linearizable.verdict == Verdict::cannot_tell) {
-    note("cannot tell whether it is linearizable: " + row.linearizable.why);
+    add_note("cannot tell whether it is linearizable: " + row.linearizable.why);
   }
   return text;
 }

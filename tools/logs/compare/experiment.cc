@@ -69,7 +69,7 @@ std::string_view outcome_during(const Trouble& down, const Outcome& operation) {
   const Micros back_at = std::min(down.when.end, down.restarts_at);
   if (when.begin < down.when.begin || when.end >= back_at) {
     const Micros waited = back_at - std::max(when.begin, down.when.begin);
-    return when.end >= back_at && waited >= OperationStats::outage_least ? "waited" : "";
+    return when.end >= back_at && waited >= OperationStats::outage_min ? "waited" : "";
   }
   // A write that changed nothing is not called "done". A 2PC replica can answer such a write alone,
   // so the answer does not show that the cluster could write.

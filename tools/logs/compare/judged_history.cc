@@ -65,9 +65,9 @@ void JudgedHistory::pass_over(const sim::Operation& operation, std::uint64_t lin
       operation.call >= doubtful_from_) {
     return;
   }
-  const sim::Citation place = cite(operation, line);
+  const sim::Citation citation = cite(operation, line);
   doubtful_from_ = operation.call;
-  why_doubtful_from_ = std::string{place.file} + ": line " + std::to_string(place.line) +
+  why_doubtful_from_ = std::string{citation.file} + ": line " + std::to_string(citation.line) +
                        ": this " + std::string{name_of(operation.verb)} +
                        " may have written any key. Only operations on one register can be checked";
 }
@@ -203,10 +203,10 @@ std::optional<std::string> JudgedHistory::leave_out_doubtful() {
 }
 
 /// Discards the answers that a write of another client, or an expiry, can explain. Returns the
-/// explanation of one such answer, preferably an answer in `piece` (the operations that failed the
-/// check). Returns nothing if no answer was discarded.
+/// explanation of one such answer, preferably an answer in `counterexample` (the operations that
+/// failed the check). Returns nothing if no answer was discarded.
 std::optional<std::string> JudgedHistory::leave_out_explained(
-    const std::vector<sim::Operation>& piece) {
+    const std::vector<sim::Operation>& counterexample) {
   std::optional<std::string> why;
   if (foreign_writes_.empty()) {
     return why;
@@ -217,8 +217,9 @@ std::optional<std::string> JudgedHistory::leave_out_explained(
     if (explanations[i] == nullptr) {
       continue;
     }
-    if (!why || (operation.key == piece.front().key &&
-                 std::ranges::binary_search(piece, operation.call, {}, &sim::Operation::call))) {
+    if (!why ||
+        (operation.key == counterexample.front().key &&
+         std::ranges::binary_search(counterexample, operation.call, {}, &sim::Operation::call))) {
       why = excuse_text(*explanations[i], operation.key);
     }
     const bool has_written = operation.verb != Verb::get && operation.result == Status::ok;
@@ -235,7 +236,7 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
   const bool answered = !std::ranges::all_of(held_, sim::is_unknown);
   std::optional<std::string> excuse;
   if (judgement.result.verdict == sim::Verdict::not_linearizable) {
-    const auto foreign = leave_out_explained(judgement.result.piece);
+    const auto foreign = leave_out_explained(judgement.result.counterexample);
     const auto doubtful = leave_out_doubtful();
     excuse = foreign ? foreign : doubtful;
     judgement.result = excuse ? sim::check_history(held_, limits) : judgement.result;
@@ -244,13 +245,13 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
   if (result.verdict == sim::Verdict::not_linearizable) {
     judgement.verdict = Verdict::no;
     sim::Proof proof = sim::prove(
-        held_, result.piece,
+        held_, result.counterexample,
         [this](std::size_t index) { return cite(held_[index], lines_[index]); },
         before_ == Before::unknown ? sim::ProofTimes::from_first_call
                                    : sim::ProofTimes::as_written);
     judgement.why = std::move(proof.text);
     judgement.wrong = proof.wrong;
-    judgement.result.piece = std::move(proof.operations);
+    judgement.result.counterexample = std::move(proof.operations);
   } else if (result.verdict == sim::Verdict::cannot_tell) {
     judgement.why = result.why;
   } else if (excuse || !hidden_.empty()) {

@@ -29,10 +29,12 @@ struct Judgement {
   std::string why;  // for `no`, the proof; for `cannot_tell`, the reason
   /// If this is above 1, there were too many operations, and only one in this many keys was judged.
   std::uint64_t one_key_in = 1;
-  /// The checker's result for the judged keys. `result.piece` holds the operations of the proof.
+  /// The checker's result for the judged keys. `result.counterexample` holds the operations of the
+  /// proof.
   sim::CheckResult result;
-  std::size_t wrong = 0;    // for `no`: the index of the wrong answer in `result.piece`
-  Micros clock_offset = 0;  // add this to the times in `result.piece` to get the times of the logs
+  std::size_t wrong = 0;  // for `no`: the index of the wrong answer in `result.counterexample`
+  Micros clock_offset =
+      0;  // add this to the times in `result.counterexample` to get the times of the logs
 };
 
 /// A reason to distrust the verdict: some input was not understood, or is missing.
@@ -98,7 +100,7 @@ class JudgedHistory {
   std::optional<std::string> assume_values_from_before();
   void end_at(sim::HistoryTime end);
   std::optional<std::string> leave_out_doubtful();
-  std::optional<std::string> leave_out_explained(const std::vector<sim::Operation>& piece);
+  std::optional<std::string> leave_out_explained(const std::vector<sim::Operation>& counterexample);
 
   Before before_;
   std::size_t held_max_;

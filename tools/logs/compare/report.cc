@@ -202,7 +202,7 @@ std::string bar_label(sim::Operation operation) {
 /// run has no violation.
 json::value proof_bars_json(const ReportedRun& run) {
   const Judgement& judgement = run.row.linearizable;
-  const std::vector<sim::Operation>& proof = judgement.result.piece;
+  const std::vector<sim::Operation>& proof = judgement.result.counterexample;
   if (judgement.verdict != Verdict::no || proof.empty()) {
     return nullptr;
   }

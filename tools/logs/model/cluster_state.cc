@@ -23,7 +23,7 @@ std::uint32_t node_struck_by(const Step& step) {
 
 }  // namespace
 
-void RunFacts::see(const LineHead& head, std::string_view fields) {
+void RunFacts::observe(const LineHead& head, std::string_view fields) {
   phase = head.phase == 0 ? phase : head.phase;
   nodes = std::max({nodes, head.node, 1U});
   if (head.id == Event::cluster_started) {
@@ -43,7 +43,7 @@ void RunFacts::see(const LineHead& head, std::string_view fields) {
   }
 }
 
-std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
+std::vector<Change> ClusterState::observe(const Step& step, const RunFacts& run) {
   Changes out;
   const bool begins = step.id == Event::cluster_started || step.id == Event::simulated;
   if (begins || step.id == Event::cluster_stopped) {
@@ -56,7 +56,7 @@ std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
     run_ = run;
   }
   const NodeSet before = lists_members(step.id) ? members_.now() : NodeSet{};
-  members_.see(step);
+  members_.observe(step);
   if (!before.empty()) {
     on_list(before, out);
   }

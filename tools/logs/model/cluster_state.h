@@ -38,7 +38,7 @@ struct RunFacts {
   /// Whether the logs show that a vote or an acceptance waits for a disk sync.
   bool has_disks() const { return logs_syncs && !is_diskless; }
 
-  void see(const LineHead& head, std::string_view fields);
+  void observe(const LineHead& head, std::string_view fields);
 };
 
 /// A change of the cluster's state, caused by one log line.
@@ -128,7 +128,7 @@ class ClusterState {
   /// Updates the state, and returns the changes. Pass all lines of the cluster and of the servers
   /// in time order. The replicas' first start and the orderly stop of the whole cluster return no
   /// changes.
-  std::vector<Change> see(const Step& step, const RunFacts& run);
+  std::vector<Change> observe(const Step& step, const RunFacts& run);
 
   /// Returns whether writes are possible now. Returns nothing before the cluster is ready, while it
   /// stops, and in phases 1 and 2.

@@ -116,15 +116,15 @@ EventRows events_of_paxos() {
   EventRows rows;
   // clang-format off
   declare(rows, {
-    {.name = "propose", .kind = local, .duty = Duty::begins, .place = "slot"},
-    {.name = "in_slot", .kind = local, .duty = Duty::names, .place = "slot"},
+    {.name = "propose", .kind = local, .duty = Duty::begins, .index_field = "slot"},
+    {.name = "in_slot", .kind = local, .duty = Duty::names, .index_field = "slot"},
     {.name = "accept", .kind = sync, .duty = Duty::stores,
-     .sender = OtherEnd::proposer, .sent_at = "propose", .place = "slot"},
+     .sender = OtherEnd::proposer, .sent_at = "propose", .index_field = "slot"},
     {.name = "accepted", .kind = message, .duty = Duty::agrees,
-     .sender = OtherEnd::from, .sent_at = "accept", .place = "slot", .covers = true},
-    {.name = "chosen", .kind = local, .duty = Duty::decides, .place = "slot", .covers = true},
+     .sender = OtherEnd::from, .sent_at = "accept", .index_field = "slot", .covers = true},
+    {.name = "chosen", .kind = local, .duty = Duty::decides, .index_field = "slot", .covers = true},
     {.name = "apply", .kind = local, .duty = Duty::applies,
-     .sender = OtherEnd::decider, .sent_at = "chosen", .place = "slot"},
+     .sender = OtherEnd::decider, .sent_at = "chosen", .index_field = "slot"},
     {.name = "leader_given_up", .kind = local, .duty = Duty::campaign},
     {.name = "prepare", .kind = timer, .duty = Duty::campaign},
     {.name = "promise", .kind = sync, .duty = Duty::campaign,
@@ -145,14 +145,14 @@ EventRows events_of_raft() {
   EventRows rows;
   // clang-format off
   declare(rows, {
-    {.name = "propose", .kind = sync, .duty = Duty::begins, .place = "index"},
+    {.name = "propose", .kind = sync, .duty = Duty::begins, .index_field = "index"},
     {.name = "append", .kind = sync, .duty = Duty::stores,
-     .sender = OtherEnd::from, .sent_at = "propose leader", .place = "last", .covers = true},
+     .sender = OtherEnd::from, .sent_at = "propose leader", .index_field = "last", .covers = true},
     {.name = "acknowledged", .kind = message, .duty = Duty::agrees,
-     .sender = OtherEnd::from, .sent_at = "append follower", .place = "index", .covers = true},
-    {.name = "commit", .kind = local, .duty = Duty::decides, .place = "index", .covers = true},
+     .sender = OtherEnd::from, .sent_at = "append follower", .index_field = "index", .covers = true},
+    {.name = "commit", .kind = local, .duty = Duty::decides, .index_field = "index", .covers = true},
     {.name = "apply", .kind = local, .duty = Duty::applies,
-     .sender = OtherEnd::decider, .sent_at = "commit", .place = "index"},
+     .sender = OtherEnd::decider, .sent_at = "commit", .index_field = "index"},
     {.name = "leader_given_up", .kind = local, .duty = Duty::campaign},
     {.name = "pre_candidate", .kind = timer, .duty = Duty::campaign},
     {.name = "candidate", .kind = sync, .duty = Duty::campaign},

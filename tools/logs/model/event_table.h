@@ -67,8 +67,8 @@ struct EventType {
   /// `arrives_as` lists the events with which that node may log the arrival.
   OtherEnd receiver = OtherEnd::none;
   std::string_view arrives_as;
-  std::string_view place;  // the name of the field that holds the slot or log index
-  bool covers = false;     // the event concerns all entries up to that slot or index
+  std::string_view index_field;  // the name of the field that holds the slot or log index
+  bool covers = false;           // the event concerns all entries up to that slot or index
 };
 
 /// Looks up an event. `phase` matters only for lines of servers.

@@ -56,15 +56,15 @@ bool Voters::is_majority(const NodeSet& nodes) const {
   });
 }
 
-void Members::see(const Step& step) {
+void Members::observe(const Step& step) {
   if (step.author == Author::cluster) {
-    see_cluster(step);
+    on_cluster(step);
   } else if (step.phase == 3 && step.id == Event::members) {
-    see_two_phase(step);
+    on_two_phase(step);
   } else if (step.phase == 4 && (step.id == Event::members || step.id == Event::leader)) {
-    see_paxos(step);
+    on_paxos(step);
   } else if (step.id == Event::membership || step.id == Event::leader) {
-    see_raft(step);
+    on_raft(step);
   } else if (step.id == Event::raft_start && now_.empty()) {
     const Voters voters = voters_in(step);
     now_ = voters.lists.empty() ? NodeSet{} : voters.lists.front();
@@ -74,7 +74,7 @@ void Members::see(const Step& step) {
 /// Updates the members from a line of the cluster's log. In some simulations an operator changes
 /// the members, and the simulator starts spare nodes for that purpose. In such a run not every node
 /// is a member at the start, so the first members are taken from the servers' lines.
-void Members::see_cluster(const Step& step) {
+void Members::on_cluster(const Step& step) {
   const auto node = static_cast<std::uint32_t>(number_in(step, "on"));
   const std::string_view verb = step.id == Event::member_change ? field_of(step, "verb") : "";
   const bool founds =
@@ -95,7 +95,7 @@ void Members::see_cluster(const Step& step) {
 /// In two-phase commit, the node that proposes a member list logs the list before it is on disk,
 /// and a crash could still undo it. So a list counts only once a second member has logged it,
 /// unless the list has a single member.
-void Members::see_two_phase(const Step& step) {
+void Members::on_two_phase(const Step& step) {
   const std::uint64_t number = number_in(step, "list");
   const NodeSet nodes = nodes_in_field(field_of(step, "nodes"));
   if (number <= last_logged_ || nodes.size() == 1) {
@@ -104,7 +104,7 @@ void Members::see_two_phase(const Step& step) {
   last_logged_ = std::max(last_logged_, number);
 }
 
-void Members::see_paxos(const Step& step) {
+void Members::on_paxos(const Step& step) {
   const Voters voters = voters_in(step);
   const std::uint64_t from =
       number_in(step, step.id == Event::leader ? "members_from" : "from_slot");
@@ -116,7 +116,7 @@ void Members::see_paxos(const Step& step) {
 }
 
 /// Raft paper, section 6: a leader uses the last member list in its log, committed or not.
-void Members::see_raft(const Step& step) {
+void Members::on_raft(const Step& step) {
   Voters voters = voters_in(step);
   if (!voters.lists.empty()) {
     renew(number_in(step, "term"), voters.lists.front());

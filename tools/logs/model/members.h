@@ -32,7 +32,7 @@ class Members {
   static constexpr std::size_t lists_max = 100;
 
   /// Pass the lines of the cluster and of the servers in time order.
-  void see(const Step& step);
+  void observe(const Step& step);
 
   /// The newest member list. It is empty until a log line names the members.
   const NodeSet& now() const { return now_; }
@@ -41,10 +41,10 @@ class Members {
   Voters voters(std::uint32_t leader, Micros at, std::uint64_t slot) const;
 
  private:
-  void see_cluster(const Step& step);
-  void see_two_phase(const Step& step);
-  void see_paxos(const Step& step);
-  void see_raft(const Step& step);
+  void on_cluster(const Step& step);
+  void on_two_phase(const Step& step);
+  void on_paxos(const Step& step);
+  void on_raft(const Step& step);
   void renew(std::uint64_t version, const NodeSet& nodes);
 
   NodeSet now_;

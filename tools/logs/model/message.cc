@@ -95,13 +95,13 @@ void read_message_fields(std::string_view fields, Message& message) {
     } else if (name == "name") {
       message.name = field.value;
     } else if (name == "slot" || name == "index" || name == "mismatch") {
-      message.places.first = message.places.last = number();
+      message.indexes.first = message.indexes.last = number();
     } else if (name == "first") {
-      message.places.first = number();
+      message.indexes.first = number();
     } else if (name == "last" || name == "match") {
-      message.places.last = number();
+      message.indexes.last = number();
     } else if (name == "slots") {
-      message.places.ranges = field.value;
+      message.indexes.ranges = field.value;
     } else if (name == "chosen") {
       message.chosen = number();
     } else if (name == "round") {
@@ -167,7 +167,7 @@ Reason reason_named(std::string_view value) {
   return found == reasons.end() ? unknown : found->second;
 }
 
-bool Places::has(std::uint64_t index) const {
+bool IndexSet::has(std::uint64_t index) const {
   bool is_in_range = ranges.empty();
   for (std::string_view rest = ranges; !is_in_range && !rest.empty();) {
     std::string_view range = take_item(rest, ',');
@@ -176,9 +176,9 @@ bool Places::has(std::uint64_t index) const {
   return is_in_range && first <= index && index <= last;
 }
 
-Places places_in(const Step& step) {
+IndexSet indexes_in(const Step& step) {
   const EventType& type = type_of(step);
-  const std::uint64_t last = type.place.empty() ? 0 : number_in(step, type.place);
+  const std::uint64_t last = type.index_field.empty() ? 0 : number_in(step, type.index_field);
   return {type.covers ? number_in(step, "first") : last, last, field_of(step, "slots")};
 }
 

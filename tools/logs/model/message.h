@@ -95,7 +95,7 @@ enum class Reason : std::uint8_t {
 Reason reason_named(std::string_view value);
 
 /// The slots or log indexes that a line names.
-struct Places {
+struct IndexSet {
   std::uint64_t first = 0;
   std::uint64_t last = 0;  // 0: the line names no slot or index
   /// If some numbers from `first` to `last` are missing, this lists the ranges that are present,
@@ -105,7 +105,7 @@ struct Places {
   bool has(std::uint64_t index) const;
 };
 /// Returns the slots or log indexes that a step inside a node is about.
-Places places_in(const Step& step);
+IndexSet indexes_in(const Step& step);
 
 /// One message, built from its `send` line, its `receive` line, or both. The struct holds pointers
 /// into the earlier of these lines, so that line must outlive the struct.
@@ -122,7 +122,7 @@ struct Message {
   std::optional<Micros> arrived_at{};
 
   std::string_view round{};  // the message's ballot, term or transaction ID
-  Places places{};           // the slots or indexes that the message carries, confirms or refuses
+  IndexSet indexes{};        // the slots or indexes that the message carries, confirms or refuses
   /// Paxos: the message says that all slots up to this one are chosen.
   std::uint64_t chosen = 0;
   std::uint64_t heartbeat = 0;  // the number of the leader's heartbeat round; 0: no reply is needed

@@ -10,7 +10,7 @@ namespace {
 
 /// A replica that never applies a decided entry may have received a snapshot instead. So its
 /// appends don't count as storing the entry if they come this long after the decision.
-constexpr Micros catch_up_least = 100'000;
+constexpr Micros catch_up_min = 100'000;
 
 bool is_about(OperationFinder::Attempt& attempt, const Step& step) {
   if (step.phase != attempt.named.phase) {
@@ -19,7 +19,7 @@ bool is_about(OperationFinder::Attempt& attempt, const Step& step) {
   if (step.phase != 5 || step.duty != Duty::stores) {
     return attempt.rounds[step.round];
   }
-  return (step.at - catch_up_least <= attempt.applied_at || attempt.appliers.contains(step.node)) &&
+  return (step.at - catch_up_min <= attempt.applied_at || attempt.appliers.contains(step.node)) &&
          attempt.holders.insert(step.node).second;
 }
 
@@ -36,7 +36,7 @@ void OperationFinder::follow(const Step& step) {
   if (step.duty == Duty::leads || (step.phase == 3 && proposes)) {
     rounds_[step.round].try_emplace(step.at);
   }
-  const std::uint64_t index = places_in(step).last;
+  const std::uint64_t index = indexes_in(step).last;
   if (!proposes && (step.duty != Duty::applies || index == 0)) {
     return;
   }
@@ -59,20 +59,20 @@ std::vector<const OperationFinder::Attempt*> OperationFinder::attempts_of(const 
   if (!rounds_.contains(step.round) || step.id == Event::send || step.id == Event::receive) {
     return {};
   }
-  const Places places = places_in(step);
+  const IndexSet indexes = indexes_in(step);
   Round& round = round_of(step);
   const std::tuple sort{step.duty, step.node, step.from};
   std::vector<const Attempt*> found;
-  for (auto each = std::make_reverse_iterator(round.upper_bound(places.last));
-       each != round.rend() && each->first >= places.first; ++each) {
-    Place& place = each->second;
-    const bool is_new = step.phase == 3 || std::ranges::count(place.seen, sort) == 0;
-    if (!is_new && places.first == 0) {
+  for (auto each = std::make_reverse_iterator(round.upper_bound(indexes.last));
+       each != round.rend() && each->first >= indexes.first; ++each) {
+    IndexState& at_index = each->second;
+    const bool is_new = step.phase == 3 || std::ranges::count(at_index.seen, sort) == 0;
+    if (!is_new && indexes.first == 0) {
       break;  // an earlier line has covered this index, and all before it
     }
-    if (is_new && places.has(each->first)) {
-      place.seen.push_back(sort);
-      std::copy_if(place.attempts.rbegin(), place.attempts.rend(), std::back_inserter(found),
+    if (is_new && indexes.has(each->first)) {
+      at_index.seen.push_back(sort);
+      std::copy_if(at_index.attempts.rbegin(), at_index.attempts.rend(), std::back_inserter(found),
                    [&step](Attempt* attempt) { return is_about(*attempt, step); });
     }
   }

@@ -2,7 +2,7 @@
 // and `quintet trace --op` all use this class.
 //
 // Most lines of Paxos and Raft name only a slot or a log index. That number alone does not identify
-// an operation, because another ballot or term may put another operation at the same place. So a
+// an operation, because another ballot or term may put another operation at the same index. So a
 // line belongs to an operation only if its ballot or term is known to have the operation there.
 // Some lines are about all entries up to an index; only the first such line belongs to an entry.
 #pragma once
@@ -30,7 +30,7 @@ class OperationFinder {
  public:
   /// One attempt to get an operation decided, in one slot, log entry or transaction.
   struct Attempt {
-    Step named;               // the first line that names both the operation and its place
+    Step named;               // the first line that names both the operation and its index
     std::uint64_t index = 0;  // the slot or log index; 0 for a transaction
     Micros applied_at = INT64_MAX;
     NodeSet appliers{};
@@ -51,11 +51,11 @@ class OperationFinder {
   std::vector<const Attempt*> attempts_of(const Step& step);
 
  private:
-  struct Place {
+  struct IndexState {
     std::vector<Attempt*> attempts;  // several operations can share a slot or entry
     std::vector<std::tuple<Duty, std::uint32_t, std::uint32_t>> seen;  // duty, node and sender
   };
-  using Round = std::map<std::uint64_t, Place>;
+  using Round = std::map<std::uint64_t, IndexState>;
 
   Round& round_of(const Step& step);
 

@@ -26,7 +26,7 @@ bool RunLog::skim(const LineHead& head) {
                                 role_born,   leader,        step_down,     follow,
                                 follower,    members,       membership,    raft_start,
                                 skips_lines, skipped_lines, dropped_lines, append_refused};
-  facts_.see(head, head.rest);
+  facts_.observe(head, head.rest);
   return head.author == Author::cluster || std::ranges::count(changing, head.id) > 0 ||
          is_campaign(head.id, head.rest);
 }
@@ -39,7 +39,7 @@ void RunLog::keep(Step step) {
 
 void RunLog::finish() {
   for (const Step& step : take_until(INT64_MAX)) {
-    see(step);
+    observe(step);
   }
 }
 
@@ -74,25 +74,25 @@ void RunLog::forget_before(Micros at) {
   std::erase_if(gaps_, [at](const Gap& gap) { return gap.when.end < at; });
 }
 
-std::vector<Change> RunLog::see(const Step& step) {
+std::vector<Change> RunLog::observe(const Step& step) {
   if (step.author == Author::client) {
     return {};
   }
-  facts_.see({.phase = step.phase, .node = step.node, .id = step.id}, step.rest);
-  see_gap(step);
+  facts_.observe({.phase = step.phase, .node = step.node, .id = step.id}, step.rest);
+  on_gap(step);
   if (step.id == Event::append_refused) {
-    see_refusal(step, MessageKind::append_refused);
+    on_refusal(step, MessageKind::append_refused);
   } else if (step.id == Event::vote_refused) {
-    see_refusal(step, MessageKind::vote_refused);
+    on_refusal(step, MessageKind::vote_refused);
   } else if (step.id == Event::pre_vote_refused) {
-    see_refusal(step, MessageKind::pre_vote_refused);
+    on_refusal(step, MessageKind::pre_vote_refused);
   }
-  return cluster_.see(step, facts_);
+  return cluster_.observe(step, facts_);
 }
 
 // --- gaps ----------------------------------------------------------------------------------------
 
-void RunLog::see_gap(const Step& step) {
+void RunLog::on_gap(const Step& step) {
   const auto level = [&step] {
     return field_of(step, "of") == "debug" ? Level::debug : Level::info;
   };
@@ -159,7 +159,7 @@ std::vector<Interval> RunLog::gaps(Level level) const {
 
 /// Remembers why a Raft replica refused a request, so that the reason can be attached to the
 /// replica's reply. The reply is logged later, after a disk sync.
-void RunLog::see_refusal(const Step& step, MessageKind kind) {
+void RunLog::on_refusal(const Step& step, MessageKind kind) {
   if (refusals_.size() >= refusals_max) {
     refusals_.clear();
   }
@@ -175,7 +175,7 @@ std::optional<Message> RunLog::message_with_reason(const Step& step) const {
   std::optional<Message> message = message_of(step);
   if (message && message->reason == Reason::unknown) {
     const auto found = refusals_.find(
-        {message->kind, message->from, message->to, step.round, message->places.last});
+        {message->kind, message->from, message->to, step.round, message->indexes.last});
     message->reason = found == refusals_.end() ? Reason::unknown : found->second;
   }
   return message;

@@ -32,24 +32,24 @@ class RunLog {
   /// Records that the caller has skipped log lines in the time `when`.
   void miss(const Interval& when) { gaps_.push_back({.when = when, .last_at = when.end}); }
 
-  // For finished logs, call the next three methods instead of add() and see().
+  // For finished logs, call the next three methods instead of add() and observe().
   /// Updates facts() from a line of a server or the cluster. Returns true if the line changes the
   /// model; the caller must then pass the line's Step to keep().
   bool skim(const LineHead& head);
   /// Stores a step for finish(). Steps may come in any order. Steps beyond `steps_max` are dropped.
   void keep(Step step);
-  /// Passes the stored steps to see(), in time order.
+  /// Passes the stored steps to observe(), in time order.
   void finish();
 
   /// Returns the steps up to the time `until` that no earlier call has returned, sorted by time.
-  /// The caller must pass each step to see().
+  /// The caller must pass each step to observe().
   std::vector<Step> take_until(Micros until);
   /// The steps that take_until() has not returned yet.
   const std::vector<Step>& waiting() const { return waiting_; }
-  std::vector<Change> see(const Step& step);
+  std::vector<Change> observe(const Step& step);
 
-  /// Returns the steps in the time `when`, including steps not yet passed to see(). The result is
-  /// valid until the next call of take_until() or forget_before().
+  /// Returns the steps in the time `when`, including steps not yet passed to observe(). The result
+  /// is valid until the next call of take_until() or forget_before().
   StepWindow between(const Interval& when) const { return part_of(steps_, when); }
   void forget_before(Micros at);
 
@@ -75,9 +75,9 @@ class RunLog {
   /// Identifies a refusal by its kind, sender, receiver, the sender's term, and the refused index.
   using Refusal = std::tuple<MessageKind, std::uint32_t, std::uint32_t, std::string, std::uint64_t>;
 
-  void see_gap(const Step& step);
+  void on_gap(const Step& step);
   bool end_gaps(const Gap& end);
-  void see_refusal(const Step& step, MessageKind kind);
+  void on_refusal(const Step& step, MessageKind kind);
 
   TimeReader time_;
   std::vector<Step> steps_;

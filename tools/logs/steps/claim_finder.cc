@@ -231,13 +231,13 @@ void ClaimFinder::add_fetches() {
   for (const Message& each : messages_) {
     Claim claim = claim_of(steps_.log.message_with_reason(*each.line).value_or(each));
     const bool repairs = each.kind == MessageKind::append_entries && refused.contains(each.to) &&
-                         each.places.first <= refused[each.to];
+                         each.indexes.first <= refused[each.to];
     const bool refuses = claim.reason == Reason::mismatch;
     if (!is_waiting(repairs ? each.to : refuses ? each.from : each.fetcher(), each.sent_at())) {
       continue;
     }
     if (refuses) {
-      refused[each.from] = each.places.last;
+      refused[each.from] = each.indexes.last;
     } else if (!repairs) {
       // Omit the index, or it would be shown as another attempt of this operation.
       claim.first = claim.last = 0;

@@ -130,8 +130,8 @@ Scene scene_with(Scene::Kind kind, FaultSentence sentence) {
 
 }  // namespace
 
-std::vector<Scene> FaultWords::tell(const Step& step, std::span<const Change> changes,
-                                    const RunLog& log) {
+std::vector<Scene> FaultWords::describe(const Step& step, std::span<const Change> changes,
+                                        const RunLog& log) {
   if (step.id == Event::cluster_started) {
     *this = {};
   }
@@ -147,7 +147,7 @@ std::vector<Scene> FaultWords::tell(const Step& step, std::span<const Change> ch
   }
   if (!changes.empty() || step.id == Event::cluster_ready || step.id == Event::link_healed ||
       step.id == Event::remembers_nothing) {
-    tell_consequences(log, is_silent, out);
+    describe_consequences(log, is_silent, out);
   }
   if (step.id == Event::advice) {
     if (advice_.size() >= advice_kept_max) {
@@ -206,7 +206,7 @@ std::vector<Scene> FaultWords::sum_up(Micros at) {
 /// Adds a sentence if the cluster's ability to write has changed. `is_silent` means that the cause
 /// of the change got no sentence of its own. In that case, a sentence is added only if that ability
 /// has improved, or if the cluster cannot recover.
-void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out) {
+void FaultWords::describe_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out) {
   const std::optional<Availability> now = log.cluster().availability();
   if (!now || *now == told_ || told_.is_final() ||
       (now->kind == Availability::Kind::maybe && told_.kind == Availability::Kind::writes)) {
@@ -256,7 +256,7 @@ std::string FaultWords::warning_of(const Step& advice, const RunLog& log) const 
   return fmt::format("node {}: {}", advice.node, escaped(text_in(advice.rest, "why")));
 }
 
-std::string FaultWords::tell_warning(std::uint32_t node, std::string_view line) const {
+std::string FaultWords::describe_warning(std::uint32_t node, std::string_view line) const {
   const std::size_t name_ends = line.find(": ");
   const std::string text{name_ends == line.npos ? line : line.substr(name_ends + 2)};
   return text.empty() || advice_.contains({node, text})

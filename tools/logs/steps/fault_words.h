@@ -26,18 +26,18 @@ class FaultWords {
   static constexpr std::uint64_t random_failures_max = 3;
   static constexpr Micros summary_interval = 60'000'000;
 
-  /// Returns the sentences about a step. Call this right after `log.see(step)`, and pass the result
-  /// of that call as `changes`.
-  std::vector<Scene> tell(const Step& step, std::span<const Change> changes, const RunLog& log);
+  /// Returns the sentences about a step. Call this right after `log.observe(step)`, and pass the
+  /// result of that call as `changes`.
+  std::vector<Scene> describe(const Step& step, std::span<const Change> changes, const RunLog& log);
   /// Returns a summary of the unreported random failures, if `summary_interval` has passed by `at`.
   std::vector<Scene> sum_up(Micros at);
   /// Returns the sentence for a line that `node` wrote to its standard error. The result is empty
   /// if the node has already logged the same text as advice, so that it is not shown twice.
-  std::string tell_warning(std::uint32_t node, std::string_view line) const;
+  std::string describe_warning(std::uint32_t node, std::string_view line) const;
 
  private:
   bool is_summed_up(const Change& change, Micros at, std::vector<Scene>& out);
-  void tell_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out);
+  void describe_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out);
   std::string warning_of(const Step& advice, const RunLog& log) const;
 
   Availability told_;

@@ -63,8 +63,8 @@ void find_steps_of_attempts(OperationSteps& steps) {
       finder.follow(step);
     }
     if (is_own && is_proposal(step) && step.at <= steps.at_server.end &&
-        known.emplace(places_in(step).last, step.round).second) {
-      steps.attempts.push_back({&step, places_in(step).last});
+        known.emplace(indexes_in(step).last, step.round).second) {
+      steps.attempts.push_back({&step, indexes_in(step).last});
     }
   }
   for (const Step& step : steps.window) {

@@ -100,9 +100,9 @@ void OperationScene::add_connection(const Step& request) {
 /// its steps, a later answer may be for a retry that was not executed, so only the first answer
 /// gets this step.
 void OperationScene::add_execution(const Step& answer) {
-  const auto results = [this](const auto& is_placed) {
+  const auto results = [this](const auto& is_counted) {
     return std::ranges::count_if(steps_.answers, [&](const Step* each) {
-      return is_placed(each) && is_stores_answer(*each);
+      return is_counted(each) && is_stores_answer(*each);
     });
   };
   const bool is_first = results([&answer](const Step* each) { return each < &answer; }) == 0;

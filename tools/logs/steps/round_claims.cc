@@ -26,7 +26,7 @@ Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
   Members members = steps_.log.cluster().members();
   const StepWindow until_then = part_of(steps_.window, {scene_.at, at});
   for (const Step& step : until_then) {
-    members.see(step);
+    members.observe(step);
   }
   return members.voters(round.leader, at, round.index);
 }
@@ -90,7 +90,7 @@ void ClaimFinder::add_requests(Round& round) {
   for (const Message& message : messages_) {
     const bool asks =
         message.kind == MessageKind::accept || message.kind == MessageKind::append_entries;
-    if (asks && message.round == round_ && message.places.has(round.index) &&
+    if (asks && message.round == round_ && message.indexes.has(round.index) &&
         (round.asked.insert(message.to).second || message.sent_at() <= until ||
          is_waiting(message.to, message.sent_at()))) {
       add(claim_of(message));
@@ -141,7 +141,7 @@ void ClaimFinder::add_replies(Round& round) {
   for (const Message& message : messages_) {
     const bool agrees =
         message.kind == MessageKind::accepted || message.kind == MessageKind::appended;
-    if (agrees && message.round == round_ && message.places.has(round.index)) {
+    if (agrees && message.round == round_ && message.indexes.has(round.index)) {
       const Message*& best = replies.try_emplace(message.from, &message).first->second;
       best = message.arrived_at.value_or(INT64_MAX) < best->arrived_at.value_or(INT64_MAX)
                  ? &message
@@ -216,7 +216,7 @@ bool ClaimFinder::is_applied(const Step& step) const {
     return step.duty == Duty::applies && step.op == scene_.op;
   }
   return step.op.empty() && scene_.has_succeeded && attempts.size() == 1 &&
-         places_in(step).last == attempts.front().index &&
+         indexes_in(step).last == attempts.front().index &&
          field_of(step, "key") == field_of(*attempts.front().begin, "key");
 }
 
@@ -235,7 +235,7 @@ void ClaimFinder::add_learners() {
     if (!is_applied(step)) {
       continue;
     }
-    const std::uint64_t index = places_in(step).last;
+    const std::uint64_t index = indexes_in(step).last;
     const bool waits = scene_.phase == 4 && step.node == scene_.asked && step.node != scene_.lead &&
                        step.at <= steps_.at_server.end;
     const Message* const news = first_of(messages_, [&](const Message& each) {
@@ -243,7 +243,7 @@ void ClaimFinder::add_learners() {
     });
     const bool decides = std::ranges::any_of(steps_.window, [&](const Step& each) {
       return each.node == step.node && &each < &step && each.duty == Duty::decides &&
-             places_in(each).has(index);
+             indexes_in(each).has(index);
     });
     const std::size_t before = scene_.claims.size();
     if (news != nullptr && told.insert(step.node).second) {

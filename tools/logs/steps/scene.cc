@@ -108,8 +108,8 @@ Claim claim_of(const Message& message) {
           .message = message.kind,
           .number = message.number,
           .round = std::string{message.round},
-          .first = message.places.first,
-          .last = message.places.last,
+          .first = message.indexes.first,
+          .last = message.indexes.last,
           .reason = message.reason,
           .name = std::string{message.name},
           .cost = 1};

@@ -264,8 +264,8 @@ bool SceneReader::is_asked(std::uint32_t node) const {
 void SceneReader::report_changes(const Step& step) {
   const bool is_quiet = step.id == Event::send || !step.op.empty();
   const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
-  const std::vector<Change> changes = log_.see(step);
-  for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.tell(step, changes, log_)) {
+  const std::vector<Change> changes = log_.observe(step);
+  for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.describe(step, changes, log_)) {
     // A fault ends the open side scene, so that later messages appear below the fault. Single roles
     // fail too often for that, so only a role's restart ends the scene.
     if (scene.kind == Scene::Kind::fault || (scene.change && step.id == Event::role_born)) {
@@ -364,7 +364,7 @@ void SceneReader::close(const std::string& id, Micros at) {
   operation.run = log_.facts();
   const auto writers = writers_.find(closed.mapped().key);
   operation.is_alone = writers != writers_.end() && !writers->second.overlap;
-  const Interval before{operation.when.begin - pause_least, operation.when.begin};
+  const Interval before{operation.when.begin - pause_min, operation.when.begin};
   if (operations_ran_until_ < before.begin && !log_.has_gap(0, before)) {
     shown_until_ = 0;
   }

@@ -29,11 +29,11 @@ class SceneReader {
   /// An operation without an answer is shown after this time.
   static constexpr Micros answer_timeout = 6'000'000;
   /// The rate limit for showing operations. The first `burst_operations_max` operations are all
-  /// shown, and then only one in each `operation_interval`. A pause of `pause_least` without
+  /// shown, and then only one in each `operation_interval`. A pause of `pause_min` without
   /// operations allows a new burst. Malformed packets have the same burst and rate.
   static constexpr std::int64_t burst_operations_max = 50;
   static constexpr Micros operation_interval = 1'000'000;
-  static constexpr Micros pause_least = 150'000;
+  static constexpr Micros pause_min = 150'000;
   /// If more than `waiting_requests_max` request lines wait to be read, the cluster counts as under
   /// load. A burst then shows only `load_operations_max` operations.
   static constexpr std::int64_t waiting_requests_max = 200;

@@ -27,7 +27,7 @@ struct Columns {
 
 Columns columns_within(std::size_t width) {
   constexpr std::size_t source_width = 22;
-  width = std::clamp(width, terminal_columns_least, terminal_columns_max);
+  width = std::clamp(width, terminal_columns_min, terminal_columns_max);
   const bool is_wide = width == terminal_columns_max;
   return {is_wide ? 18U : 15U, is_wide ? 34U : 30U, width - source_width, width};
 }

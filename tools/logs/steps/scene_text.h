@@ -14,7 +14,7 @@ namespace kv::logs {
 inline constexpr std::string_view steps_file_name = "steps.txt";
 
 /// A scene's table is never narrower or wider than this, whatever the terminal's width.
-inline constexpr std::size_t terminal_columns_least = 60;
+inline constexpr std::size_t terminal_columns_min = 60;
 inline constexpr std::size_t terminal_columns_max = 100;
 
 /// Formats a scene as whole lines, with nodes named by their numbers. A scene that is a single

@@ -23,7 +23,7 @@ namespace {
 /// A line is held back this long, because a later log line can add to it or come before it.
 constexpr Micros held_for = 1'000'000;
 /// A replica has caught up if it applies a write this long after the first replica.
-constexpr Micros behind_least = 250'000;
+constexpr Micros behind_min = 250'000;
 /// A record that its node has not confirmed within this time is forgotten.
 constexpr Micros record_timeout = 60'000'000;
 
@@ -33,9 +33,9 @@ class ServerText {
   ServerText(TextSink take, bool is_whole, bool is_diskless)
       : take_(std::move(take)), is_whole_(is_whole), is_diskless_(is_diskless) {}
 
-  /// Pass all lines to learn(), then all to tell(), and then call finish().
+  /// Pass all lines to learn(), then all to describe(), and then call finish().
   void learn(const Step& step);
-  void tell(const Step& step);
+  void describe(const Step& step);
   void finish(Micros at);
 
  private:
@@ -85,16 +85,16 @@ class ServerText {
   void add_once(const Step& step, Line line, std::string_view about, std::uint32_t to = 0);
   void print_until(Micros until);
   std::string title(const Step& step) const;
-  std::string place(const Step& step, std::uint64_t index) const;
-  void tell_changes(const Step& step);
-  void tell_log(const Step& step);
-  void tell_election(const Step& step, bool has_led);
-  void tell_request(const Step& step);
-  void tell_answer(const Step& step);
-  void tell_write(const Step& step);
-  void tell_apply(const Step& step);
-  void tell_message(const Step& step, const Message& message);
-  bool tell_records(const Step& step, const std::function<bool(const Record&)>& is_confirmed);
+  std::string position_suffix(const Step& step, std::uint64_t index) const;
+  void describe_changes(const Step& step);
+  void describe_log(const Step& step);
+  void describe_election(const Step& step, bool has_led);
+  void describe_request(const Step& step);
+  void describe_answer(const Step& step);
+  void describe_write(const Step& step);
+  void describe_apply(const Step& step);
+  void describe_message(const Step& step, const Message& message);
+  bool describe_records(const Step& step, const std::function<bool(const Record&)>& is_confirmed);
 
   const TextSink take_;
   const bool is_whole_;
@@ -189,44 +189,44 @@ std::string ServerText::title(const Step& step) const {
                    : "a request";
 }
 
-std::string ServerText::place(const Step& step, std::uint64_t index) const {
+std::string ServerText::position_suffix(const Step& step, std::uint64_t index) const {
   return step.phase == 3 ? ", in transaction " + escaped(step.round)
                          : fmt::format(", {} {}", step.phase == 4 ? "in slot" : "at index", index);
 }
 
-void ServerText::tell(const Step& step) {
+void ServerText::describe(const Step& step) {
   if (step.author == Author::client || is_address_probe(step.op, step.rest)) {
     return;
   }
   print_until(step.at - held_for);
   const bool has_led = log_.cluster().leads(step.node);
-  tell_changes(step);
+  describe_changes(step);
   if (step.author != Author::server) {
     return;
   }
   if (const std::optional<Message> message = log_.message_with_reason(step)) {
     std::string_view transactions = step.phase == 3 ? field_of(step, "txns") : "";
     do {
-      tell_message(step, message->item_about(take_item(transactions, ',')).value_or(*message));
+      describe_message(step, message->item_about(take_item(transactions, ',')).value_or(*message));
     } while (!transactions.empty());
   } else {
-    tell_log(step);
-    tell_election(step, has_led);
-    tell_request(step);
-    tell_write(step);
+    describe_log(step);
+    describe_election(step, has_led);
+    describe_request(step);
+    describe_write(step);
   }
 }
 
 // --- faults, gaps and elections ------------------------------------------------------------------
 
-void ServerText::tell_changes(const Step& step) {
+void ServerText::describe_changes(const Step& step) {
   using enum Change::Kind;
-  std::vector<Change> changes = log_.see(step);
+  std::vector<Change> changes = log_.observe(step);
   for (Change& change : changes) {
     change.is_random = false;  // the terminal sums up random failures, but this text has them all
     told_.clear();             // a resent message may arrive now
   }
-  for (const Scene& scene : faults_.tell(step, changes, log_)) {
+  for (const Scene& scene : faults_.describe(step, changes, log_)) {
     const Change change = scene.change.value_or(Change{.kind = fault_begins});
     const auto is = [&change](auto... kinds) { return ((change.kind == kinds) || ...); };
     Node& node = nodes_[change.node];
@@ -256,7 +256,7 @@ void ServerText::tell_changes(const Step& step) {
   }
 }
 
-void ServerText::tell_log(const Step& step) {
+void ServerText::describe_log(const Step& step) {
   Node& node = nodes_[step.node];
   const auto count = [&step](std::string_view name) { return number_in(step, name); };
   const char* const lines = field_of(step, "of") == "debug" ? "steps" : "requests and answers";
@@ -297,7 +297,7 @@ void ServerText::finish(Micros at) {
   print_until(INT64_MAX);
 }
 
-void ServerText::tell_election(const Step& step, bool has_led) {
+void ServerText::describe_election(const Step& step, bool has_led) {
   const auto round = [&step] { return (step.phase == 4 ? "ballot " : "term ") + step.round; };
   const char* const votes = step.phase == 4 ? "promises" : "votes";
   if (log_.cluster().is_stopping()) {
@@ -320,7 +320,7 @@ void ServerText::tell_election(const Step& step, bool has_led) {
 
 // --- operations ----------------------------------------------------------------------------------
 
-void ServerText::tell_request(const Step& step) {
+void ServerText::describe_request(const Step& step) {
   const auto text = [&step](std::string_view name) { return escaped(text_in(step.rest, name)); };
   if (step.duty == Duty::request && !text("verb").empty()) {
     calls_[step.op].asked = title_of(step);
@@ -330,7 +330,7 @@ void ServerText::tell_request(const Step& step) {
             (text("from").empty() ? "" : ", from " + text("from")) +
             (text("transport").empty() ? "" : " over " + in_capitals(text("transport"))));
   } else if (step.duty == Duty::answer && !calls_[step.op].asked.empty()) {
-    tell_answer(step);
+    describe_answer(step);
   } else if (step.id == Event::dialect_write) {
     add(step, "request", title_of(step) + ", from a client of Redis or memcached");
   } else if (step.id == Event::lock) {
@@ -356,7 +356,7 @@ void ServerText::tell_request(const Step& step) {
 
 /// In phases 1 and 2, only the answer shows that a write was executed. A later answer to the same
 /// ID comes from the server's memory of results.
-void ServerText::tell_answer(const Step& step) {
+void ServerText::describe_answer(const Step& step) {
   Call& call = calls_[step.op];
   const bool is_ok = field_of(step, "result") == "ok";
   const std::string_view verb = field_of(step, "verb");
@@ -375,33 +375,33 @@ void ServerText::tell_answer(const Step& step) {
           (took ? fmt::format(", after {:.2f} ms", static_cast<double>(*took) * 1e-3) : ""));
 }
 
-void ServerText::tell_write(const Step& step) {
+void ServerText::describe_write(const Step& step) {
   const bool aborts = field_of(step, "decision") == "abort";
   std::vector<Record>& records = nodes_[step.node].records;
   if (is_proposal(step)) {
-    const std::uint64_t index = places_in(step).last;
-    add(step, "propose", title(step) + place(step, index));
+    const std::uint64_t index = indexes_in(step).last;
+    add(step, "propose", title(step) + position_suffix(step, index));
     first_applied_.erase(index);
     for (auto& [number, node] : nodes_) {  // the cluster may have restarted with empty disks
       node.applied_before_start = std::min(node.applied_before_start, index - 1);
     }
     if (step.phase == 5) {
-      records.push_back({step.at, step.round, index, title(step) + place(step, index)});
+      records.push_back({step.at, step.round, index, title(step) + position_suffix(step, index)});
     }
   } else if (step.duty == Duty::agrees && step.from == step.node) {
-    const Places places = places_in(step);
-    tell_records(step, [&](const Record& each) {
-      return each.round == step.round && places.has(each.index);
+    const IndexSet indexes = indexes_in(step);
+    describe_records(step, [&](const Record& each) {
+      return each.round == step.round && indexes.has(each.index);
     });
   } else if (step.duty == Duty::applies && step.phase != 3) {
-    tell_apply(step);
+    describe_apply(step);
   } else if (step.duty == Duty::stores || step.duty == Duty::decides ||
              step.duty == Duty::applies || step.id == Event::abort || step.id == Event::in_doubt) {
     for (const auto* const attempt : finder_.attempts_of(step)) {
       const std::string name = title(attempt->named);
       if (step.duty == Duty::stores) {
         records.push_back(
-            {step.at, step.round, attempt->index, name + place(step, attempt->index)});
+            {step.at, step.round, attempt->index, name + position_suffix(step, attempt->index)});
       } else if (step.duty == Duty::decides) {
         add(step, "decide",
             name + (step.phase == 4   ? ": chosen, a majority has accepted"
@@ -422,9 +422,9 @@ void ServerText::tell_write(const Step& step) {
   }
 }
 
-void ServerText::tell_apply(const Step& step) {
+void ServerText::describe_apply(const Step& step) {
   Node& node = nodes_[step.node];
-  const std::uint64_t index = places_in(step).last;
+  const std::uint64_t index = indexes_in(step).last;
   if (index <= node.applied_before_role) {  // a role's restart makes its replica replay the journal
     return;
   }
@@ -435,13 +435,13 @@ void ServerText::tell_apply(const Step& step) {
       title(step) + (skipped == "repetition" ? ": it was executed earlier"
                      : !skipped.empty()      ? ": its ID is too old, or was used before"
                      : index <= node.applied_before_start ? ", again, from its disk"
-                     : first < std::max(node.started_at, step.at - behind_least) ? ", caught up"
-                                                                                 : ""));
+                     : first < std::max(node.started_at, step.at - behind_min) ? ", caught up"
+                                                                               : ""));
 }
 
 /// A node confirms a record only after its sync. Returns whether the step confirms any record.
-bool ServerText::tell_records(const Step& step,
-                              const std::function<bool(const Record&)>& is_confirmed) {
+bool ServerText::describe_records(const Step& step,
+                                  const std::function<bool(const Record&)>& is_confirmed) {
   Node& node = nodes_[step.node];
   const std::size_t before = lines_.size();
   std::erase_if(node.records, [&](const Record& each) {
@@ -455,19 +455,19 @@ bool ServerText::tell_records(const Step& step,
   return lines_.size() > before;
 }
 
-void ServerText::tell_message(const Step& step, const Message& message) {
+void ServerText::describe_message(const Step& step, const Message& message) {
   using enum MessageKind;
   const auto is = [&message](auto... kinds) { return ((message.kind == kinds) || ...); };
-  // tell_request() shows a forward with its operation.
+  // describe_request() shows a forward with its operation.
   if (step.id != Event::send || message.topic == StepTopic::idle || is(forward, forward_reply) ||
       (is(append_entries) &&
-       message.places.last < std::max<std::uint64_t>(message.places.first, 1)) ||
+       message.indexes.last < std::max<std::uint64_t>(message.indexes.first, 1)) ||
       (log_.cluster().is_stopping() && message.topic != StepTopic::operation)) {
     return;
   }
   const bool confirms =
-      is(accepted, appended, vote_yes, commit) && tell_records(step, [&](const Record& each) {
-        return each.round == message.round && (step.phase == 3 || message.places.has(each.index));
+      is(accepted, appended, vote_yes, commit) && describe_records(step, [&](const Record& each) {
+        return each.round == message.round && (step.phase == 3 || message.indexes.has(each.index));
       });
   if (confirms || !is(accepted, appended)) {  // the others answer heartbeats, or are resent
     const Claim claim = claim_of(message);
@@ -477,7 +477,7 @@ void ServerText::tell_message(const Step& step, const Message& message) {
               "send",
               escaped(row_of(claim, scene).name),
               {},
-              escaped(place_text(claim, scene))},
+              escaped(position_text(claim, scene))},
              "", message.to);
   }
 }
@@ -495,7 +495,7 @@ void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take)
   }
   for (const TimedLine& line : lines) {
     const Step step = step_of(line.at, fields_of(line.text));
-    text.tell(step);
+    text.describe(step);
     end = step.author == Author::client ? end : step.at;
   }
   text.finish(end);
@@ -514,7 +514,7 @@ std::string server_text_of(const LoggedOperation& operation, const RunLog& log) 
   std::string lines;
   ServerText text{[&lines](const std::string& line) { lines += line; }, false,
                   operation.run.is_diskless};
-  for (const auto pass : {&ServerText::learn, &ServerText::tell}) {
+  for (const auto pass : {&ServerText::learn, &ServerText::describe}) {
     for (const Step& step : steps.window) {
       if (step.op == operation.id || own.contains(&step) || step.id == Event::sync ||
           (step.id == Event::send && messages.contains({step.node, number_in(step, "msg")}))) {

@@ -44,7 +44,7 @@ std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
 }  // namespace
 
 bool SideScenes::is_copy(const Message& message) {
-  if (message.round.empty() && message.places.last == 0) {
+  if (message.round.empty() && message.indexes.last == 0) {
     return false;  // the line has too few fields to recognize a resend
   }
   if (sent_.size() >= remembered_max) {
@@ -52,7 +52,7 @@ bool SideScenes::is_copy(const Message& message) {
   }
   const auto [known, is_new] = sent_.try_emplace(
       fmt::format("{} {} {} {} {} {}", message.from, message.to, static_cast<int>(message.kind),
-                  message.round, message.places.first, message.places.last),
+                  message.round, message.indexes.first, message.indexes.last),
       0);
   const Micros before = std::exchange(known->second, message.sent_at());
   return !is_new && message.sent_at() - before < copy_within;
@@ -176,7 +176,7 @@ void SideScenes::add_doubt(const Step& step) {
 }
 
 std::optional<Scene> SideScenes::take(Micros now) {
-  if (!open_ || (now - last_at_ < silence_least && now - open_->at < length_max)) {
+  if (!open_ || (now - last_at_ < silence_min && now - open_->at < length_max)) {
     return std::nullopt;
   }
   std::optional<Scene> scene = std::exchange(open_, std::nullopt);

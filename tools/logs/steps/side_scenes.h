@@ -19,9 +19,9 @@ namespace kv::logs {
 /// Collects messages and steps into side scenes. The caller must add them in time order.
 class SideScenes {
  public:
-  /// A scene ends after `silence_least` without a new message or step, and at the latest after
+  /// A scene ends after `silence_min` without a new message or step, and at the latest after
   /// `length_max`.
-  static constexpr Micros silence_least = 100'000;
+  static constexpr Micros silence_min = 100'000;
   static constexpr Micros length_max = 500'000;
   /// A scene shows at most this many messages about leaders and members, and this many other
   /// messages. Further messages are only counted.
@@ -40,7 +40,7 @@ class SideScenes {
   /// Adds a message. Pass true as `operation_runs` while a logged operation is in progress.
   /// Messages for writes are then skipped, because that operation's own scene shows them.
   void add(const Message& message, bool operation_runs);
-  /// Adds a step of a server. Call this before `log.see(step)`, because it needs the cluster's
+  /// Adds a step of a server. Call this before `log.observe(step)`, because it needs the cluster's
   /// state from before the step.
   void add(const Step& step, const RunLog& log, bool operation_runs);
 

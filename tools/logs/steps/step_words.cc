@@ -225,7 +225,7 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
   switch (claim.message) {
     case Sent::accept:
     case Sent::append_entries:
-      return place_text(claim, scene);
+      return position_text(claim, scene);
     case Sent::vote_request:
     case Sent::prepare:
     case Sent::promise:
@@ -317,10 +317,10 @@ std::string as_typed(std::string_view bytes) {
   return bytes.empty() ? "\"\"" : escaped(bytes);
 }
 
-std::string place_text(const Claim& claim, const Scene& scene) {
-  const std::string place = slot_or_index_text(claim, scene);
-  return claim.round.empty() ? place
-                             : place + (place.empty() ? "" : ", ") + round_text(claim, scene);
+std::string position_text(const Claim& claim, const Scene& scene) {
+  const std::string position = slot_or_index_text(claim, scene);
+  return claim.round.empty() ? position
+                             : position + (position.empty() ? "" : ", ") + round_text(claim, scene);
 }
 
 SceneRow row_of(const Claim& claim, const Scene& scene) {

@@ -13,7 +13,7 @@ namespace kv::logs {
 
 SceneRow row_of(const Claim& claim, const Scene& scene);
 /// Returns what a claim is about, such as "slot 2, ballot 2.5.1" or "transaction 4.1.1".
-std::string place_text(const Claim& claim, const Scene& scene);
+std::string position_text(const Claim& claim, const Scene& scene);
 /// Turns the scene's claims into rows. Claims with the same words share a row.
 std::vector<SceneRow> rows_of(const Scene& scene);
 /// Like rows_of(), but without the details that differ between runs, such as slots, ballots and

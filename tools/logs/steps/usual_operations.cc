@@ -23,10 +23,10 @@ namespace {
 
 // An operation's connection may be logged up to `usual_lead` before the operation. Late answers may
 // be logged up to `usual_trail` after it. Phases 1 and 2 have no replicas, and use the shorter
-// `usual_trail_least`.
+// `usual_trail_min`.
 constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
-constexpr Micros usual_trail_least = 50'000;
+constexpr Micros usual_trail_min = 50'000;
 constexpr std::size_t outline_indent = 11;
 constexpr std::size_t outline_end = comparison_columns - std::string_view{" messages syncs"}.size();
 constexpr std::size_t faults_named_max = 3;
@@ -66,7 +66,7 @@ std::string fault_text(const Scene& scene, const Interval& when, const RunLog& r
   if (!clauses.empty()) {
     return joined(clauses, ", ");
   }
-  for (const Trouble& next : run.timeline().faults({when.end, when.end + usual_trail_least})) {
+  for (const Trouble& next : run.timeline().faults({when.end, when.end + usual_trail_min})) {
     if (scene.phase > 2 && next.fault.kind == Fault::Kind::crash) {
       return fmt::format("node {} went down right after it, and may have lost log lines",
                          next.node);
@@ -106,7 +106,7 @@ Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<
     if (head.author != Author::server || head.phase != run.facts().phase) {
       return;
     }
-    facts.see(head, head.rest);
+    facts.observe(head, head.rest);
     const std::string verb = head.id == Event::answer ? text_in(head.rest, "verb") : "";
     const bool writes = is_write_verb(verb);
     if ((!writes && !names_read_of_key(verb)) ||
@@ -126,7 +126,7 @@ Result<> add_candidates(const std::string& file, const RunLog& run, std::vector<
 
 Interval around(const LoggedOperation& operation) {
   return {operation.when.begin - usual_lead,
-          operation.when.end + (operation.run.phase > 2 ? usual_trail : usual_trail_least)};
+          operation.when.end + (operation.run.phase > 2 ? usual_trail : usual_trail_min)};
 }
 
 Result<> add_lines_around(const std::vector<Candidate>& candidates,
@@ -237,8 +237,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     const Interval when = each.operation.when;
     const bool seeks_puts = each.writes && lines_tried < UsualOperations::lines_max;
     if ((best && best->score == candidate_score_max && !seeks_puts) ||
-        lines_tried > lines_tried_max ||
-        run.has_gap(0, {when.begin, when.end + usual_trail_least})) {
+        lines_tried > lines_tried_max || run.has_gap(0, {when.begin, when.end + usual_trail_min})) {
       continue;
     }
     each.operation.lines_until = around(each.operation).end;

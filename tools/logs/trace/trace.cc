@@ -35,7 +35,7 @@ void sort_steps(std::vector<Step>& steps) {
 void drop_replays(std::vector<Step>& steps) {
   std::set<std::pair<std::uint32_t, std::uint64_t>> applied;
   std::erase_if(steps, [&applied](const Step& step) {
-    const std::uint64_t index = places_in(step).last;
+    const std::uint64_t index = indexes_in(step).last;
     return step.duty == Duty::applies && index != 0 && !applied.emplace(step.node, index).second;
   });
 }
@@ -113,7 +113,8 @@ void Traces::other_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const LineHead head = find_field(fields, "op") ? LineHead{} : head_of(fields);
   const EventType* const type = declared_event(head.author, head.phase, head.event);
-  if ((type == nullptr || type->place.empty()) && (head.phase != 3 || !find_field(fields, "txn"))) {
+  if ((type == nullptr || type->index_field.empty()) &&
+      (head.phase != 3 || !find_field(fields, "txn"))) {
     return;
   }
   Step step = step_of(at, fields);

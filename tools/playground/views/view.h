@@ -47,25 +47,25 @@ struct ShownProtocol {
   std::unique_ptr<View> view;
 };
 /// It takes no flags.
-ShownProtocol shown_two_phase(std::string_view flags, Level note_level);
+ShownProtocol shown_two_phase(std::string_view flags, Level log_level);
 /// It takes `--leader none` and then `--acceptor MODE`, as phase4_sim does.
-ShownProtocol shown_paxos(std::string_view flags, Level note_level);
+ShownProtocol shown_paxos(std::string_view flags, Level log_level);
 /// With `--append-bytes-max 1`, each entry travels in a message of its own.
-ShownProtocol shown_raft(std::string_view flags, Level note_level);
+ShownProtocol shown_raft(std::string_view flags, Level log_level);
 
 /// "colour = blue", "delete colour".
 std::string text_of(const Command& command);
 
 /// An entry of a log.
 struct EntryShown {
-  std::uint64_t place = 0;
+  std::uint64_t index = 0;
   std::uint64_t term = 0;  // only Raft's entries have one
   std::string text;
   bool chosen = false;
   std::string ballot{};  // in which a Paxos acceptor has accepted it; empty if `chosen`
 
   static void fields(auto& self, auto& visit) {
-    visit("place", self.place);
+    visit("place", self.index);
     visit("term", self.term);
     visit("text", self.text);
     visit("chosen", self.chosen);

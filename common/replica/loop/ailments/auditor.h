@@ -14,7 +14,7 @@
 #include "common/core/result.h"
 #include "common/kv/replica.h"
 #include "common/replica/loop/ailments/data_audit.h"
-#include "common/replica/loop/host_driver.h"
+#include "common/replica/loop/loop_environment.h"
 
 namespace kv::host {
 
@@ -27,9 +27,9 @@ class Auditor {
   };
 
   /// `audited` may be null. All arguments must outlive the auditor.
-  Auditor(Audited* audited, HostDriver& driver, const Options& options)
+  Auditor(Audited* audited, LoopEnvironment& driver, const Options& options)
       : audited_(audited), driver_(driver), options_(options) {}
-  Auditor(Audited*, HostDriver&, Options&&) = delete;
+  Auditor(Audited*, LoopEnvironment&, Options&&) = delete;
 
   /// Reads the findings that were stored on the disk before this start. Call this function before
   /// any other.
@@ -53,7 +53,7 @@ class Auditor {
   void store(const AuditMarks& marks);
 
   Audited* const audited_;
-  HostDriver& driver_;
+  LoopEnvironment& driver_;
   const Options& options_;
   std::optional<DataAudit> audit_;
   std::optional<DataVerdict> delivered_verdict_;  // the verdict that the Replica last received

@@ -37,9 +37,9 @@ DataAudit::DataAudit(NodeId self, Duration interval, const AuditMarks& stored)
 }
 
 void DataAudit::meet(const MemberList& members) {
-  const Introduction& own = members.introduction;
+  const Handshake& own = members.handshake;
   is_active_ = members.feature_level >= third_feature_level && !members.is_too_old() &&
-               own.standing == DiskStanding::member && own.list.cluster != 0;
+               own.state == DiskMemberState::member && own.list.cluster != 0;
   if (!is_active_) {
     return;
   }
@@ -49,7 +49,7 @@ void DataAudit::meet(const MemberList& members) {
   peers_.clear();
   std::map<NodeId, Voter> before = std::exchange(voters_, {});
   for (const Member& member : members.members) {
-    const bool votes = member.standing >= MemberStanding::voter;
+    const bool votes = member.state >= MemberState::voter;
     if (member.node == self_) {
       votes_ = votes;
       continue;

@@ -7,7 +7,7 @@
 
 #include "common/core/time.h"
 #include "common/kv/replica.h"
-#include "common/replica/loop/host_driver.h"
+#include "common/replica/loop/loop_environment.h"
 #include "common/storage/journal.h"
 
 namespace kv::host {
@@ -18,7 +18,7 @@ class DiskWatch {
   using Space = storage::Journal::Space;
 
   /// All arguments must outlive this object.
-  DiskWatch(Replica& replica, storage::Journal& journal, HostDriver& driver)
+  DiskWatch(Replica& replica, storage::Journal& journal, LoopEnvironment& driver)
       : replica_(replica), journal_(journal), driver_(driver) {}
 
   /// Notifies the Replica and writes a log line when the disk becomes full, and when it has space
@@ -45,7 +45,7 @@ class DiskWatch {
  private:
   Replica& replica_;
   storage::Journal& journal_;
-  HostDriver& driver_;
+  LoopEnvironment& driver_;
   Space space_ = Space::free;
   bool is_backlogged_ = false;
   std::uint64_t warned_need_bytes_ = 0;

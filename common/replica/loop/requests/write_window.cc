@@ -25,17 +25,17 @@ bool is_short(const WaitingRequest& write) {
 
 void WriteWindow::advance(Instant now, Duration slow_write) {
   now_ = now;
-  horizon_ = std::min(std::clamp(2 * slow_write, horizon_least, horizon_max), timeout_ / 2);
+  horizon_ = std::min(std::clamp(2 * slow_write, horizon_min, horizon_max), timeout_ / 2);
   for (; !successes_.empty() && successes_.front().since + horizon_ < now; successes_.pop_front()) {
     succeeded_bytes_ -= successes_.front().bytes;
   }
 }
 
-/// Short writes may exceed the window by `bytes_least_`. This allowance lets many pipelines of
+/// Short writes may exceed the window by `bytes_min_`. This allowance lets many pipelines of
 /// short writes share one sync, and a single short write need not wait until a long write ends.
 bool WriteWindow::is_full_for(const WaitingRequest& write) const {
-  const std::size_t bytes_max = std::max(bytes_least_, succeeded_bytes_);
-  return in_flight_bytes_ >= bytes_max + (is_short(write) ? bytes_least_ : 0);
+  const std::size_t bytes_max = std::max(bytes_min_, succeeded_bytes_);
+  return in_flight_bytes_ >= bytes_max + (is_short(write) ? bytes_min_ : 0);
 }
 
 WriteWindow::Entry WriteWindow::enter(const WaitingRequest& write) {

@@ -21,8 +21,8 @@ namespace kv::host {
 
 class WriteWindow {
  public:
-  static constexpr std::size_t bytes_least_default = std::size_t{1024} * 1024;
-  static constexpr Duration horizon_least = std::chrono::seconds{1};
+  static constexpr std::size_t bytes_min_default = std::size_t{1024} * 1024;
+  static constexpr Duration horizon_min = std::chrono::seconds{1};
   /// The horizon's upper limit. The protocols abandon a write after about 4 s, and creating a new
   /// segment can take half of that time.
   static constexpr Duration horizon_max = std::chrono::seconds{2};
@@ -38,10 +38,9 @@ class WriteWindow {
     Instant since{};
   };
 
-  /// `timeout` is the timeout of a request. The window is never full while fewer than `bytes_least`
+  /// `timeout` is the timeout of a request. The window is never full while fewer than `bytes_min`
   /// bytes are in flight.
-  WriteWindow(Duration timeout, std::size_t bytes_least)
-      : timeout_(timeout), bytes_least_(bytes_least) {}
+  WriteWindow(Duration timeout, std::size_t bytes_min) : timeout_(timeout), bytes_min_(bytes_min) {}
 
   /// Call it at the beginning of each turn of the host's loop. `slow_write` is how long a single
   /// write may take because disks are slow. The period over which successful writes are counted
@@ -71,9 +70,9 @@ class WriteWindow {
   std::size_t weight_of_success(const Entry& entry) const;
 
   const Duration timeout_;
-  const std::size_t bytes_least_;
+  const std::size_t bytes_min_;
   Instant now_{};
-  Duration horizon_ = horizon_least;
+  Duration horizon_ = horizon_min;
   std::size_t in_flight_bytes_ = 0;
   std::deque<Successes> successes_;  // the successful writes of the last `horizon_`, oldest first
   std::size_t succeeded_bytes_ = 0;  // the sum of `successes_`

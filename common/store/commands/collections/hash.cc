@@ -73,7 +73,7 @@ void write_field(Bytes& page, const Field& field) {
 }
 
 /// Where a field is in its page, or where it belongs.
-struct Place {
+struct FieldLocation {
   std::size_t offset = 0;
   std::size_t bytes = 0;  // 0: it is absent
   ByteView value;
@@ -106,8 +106,8 @@ std::size_t pass_earlier_fields(ByteView& rest, ByteView name) {
   return passed;
 }
 
-Place place_of(ByteView page, ByteView name, Budget& budget) {
-  Place place{.offset = page.size(), .value = {}};
+FieldLocation locate_field(ByteView page, ByteView name, Budget& budget) {
+  FieldLocation location{.offset = page.size(), .value = {}};
   ByteView rest = page;
   std::size_t passed = pass_earlier_fields(rest, name);
   for (; !rest.empty(); ++passed) {
@@ -117,32 +117,32 @@ Place place_of(ByteView page, ByteView name, Budget& budget) {
     const int order = take_string(rest, other) ? compare_bytes(other, name) : 0;
     take_string(rest, value);
     if (order >= 0) {
-      place = {offset, order == 0 ? page.size() - rest.size() - offset : 0, value};
+      location = {offset, order == 0 ? page.size() - rest.size() - offset : 0, value};
       break;
     }
   }
   budget.spend_from_level_2(work_of_passing * passed);
-  return place;
+  return location;
 }
 
 // --- sorting -------------------------------------------------------------------------------------
 // A comparison of two names in different pages misses the cache twice. So each round sorts numbers
 // that hold the next few bytes of the names, and only names that agree in these need another one.
 
-constexpr std::size_t piece_bytes = 7;
+constexpr std::size_t name_chunk_bytes = 7;
 
 struct SortKey {
-  std::uint64_t piece = 0;  // its lowest byte: how many bytes the name has left, up to 8
+  std::uint64_t chunk = 0;  // its lowest byte: how many bytes the name has left, up to 8
   std::size_t field = 0;
 };
 
-std::uint64_t piece_of(ByteView name, std::size_t offset) {
+std::uint64_t chunk_of(ByteView name, std::size_t offset) {
   const ByteView rest = name.substr(offset);
-  std::uint64_t piece = 0;
-  for (std::size_t i = 0; i < piece_bytes; ++i) {
-    piece = piece << 8 | (i < rest.size() ? static_cast<std::uint8_t>(rest[i]) : 0U);
+  std::uint64_t chunk = 0;
+  for (std::size_t i = 0; i < name_chunk_bytes; ++i) {
+    chunk = chunk << 8 | (i < rest.size() ? static_cast<std::uint8_t>(rest[i]) : 0U);
   }
-  return piece << 8 | std::min(rest.size(), piece_bytes + 1);
+  return chunk << 8 | std::min(rest.size(), name_chunk_bytes + 1);
 }
 
 /// How many first bytes all names have in common. There is at least one name.
@@ -167,28 +167,28 @@ struct SortRound {
 void sort_round(const Hash::Fields& fields, const SortRound& round, std::vector<SortRound>& open,
                 Budget& budget) {
   constexpr std::size_t few_keys = 16;
-  constexpr std::size_t work_of_a_piece = 8;
+  constexpr std::size_t work_of_a_chunk = 8;
   for (SortKey& key : round.keys) {
-    key.piece = piece_of(fields[key.field].first, round.offset);
+    key.chunk = chunk_of(fields[key.field].first, round.offset);
   }
   boost::sort::pdqsort_branchless(
       round.keys.begin(), round.keys.end(),
-      [](const SortKey& one, const SortKey& other) { return one.piece < other.piece; });
+      [](const SortKey& one, const SortKey& other) { return one.chunk < other.chunk; });
   for (std::span<SortKey> rest = round.keys; !rest.empty();) {
-    const std::uint64_t piece = rest.front().piece;
+    const std::uint64_t chunk = rest.front().chunk;
     const std::span<SortKey> same{
         rest.begin(),
-        std::ranges::find_if(rest, [piece](const SortKey& key) { return key.piece != piece; })};
+        std::ranges::find_if(rest, [chunk](const SortKey& key) { return key.chunk != chunk; })};
     rest = rest.subspan(same.size());
-    if (same.size() == 1 || (piece & 0xff) <= piece_bytes) {
+    if (same.size() == 1 || (chunk & 0xff) <= name_chunk_bytes) {
       continue;
     }
     const auto bits = static_cast<std::size_t>(std::bit_width(same.size()));
-    budget.spend_from_level_2(same.size() * (work_of_a_piece + bits / 2));
+    budget.spend_from_level_2(same.size() * (work_of_a_chunk + bits / 2));
     if (same.size() <= few_keys) {
       std::ranges::sort(same, {}, [&](const SortKey& key) { return fields[key.field].first; });
     } else {
-      open.push_back({same, round.offset + piece_bytes});
+      open.push_back({same, round.offset + name_chunk_bytes});
     }
   }
 }
@@ -215,15 +215,15 @@ std::uint32_t Hash::page_number_of(ByteView name, std::uint32_t pages) {
 }
 
 Hash::Page& Hash::page_at(std::uint32_t number) {
-  const auto [place, is_new] = loaded_.try_emplace(number);
+  const auto [entry, is_new] = loaded_.try_emplace(number);
   if (is_new) {
-    place->second.stored = items_.page(key_, number);
-    prefetch_page(place->second.stored);
+    entry->second.stored = items_.page(key_, number);
+    prefetch_page(entry->second.stored);
   }
-  items_.budget().spend(work_of_a_step + place->second.content().size() / Budget::bytes_in_work);
+  items_.budget().spend(work_of_a_step + entry->second.content().size() / Budget::bytes_in_work);
   items_.budget().spend_from_level_2(bytes_ > Budget::cached_bytes_max ? work_of_a_cold_page
                                                                        : work_of_a_page);
-  return place->second;
+  return entry->second;
 }
 
 Hash::Page& Hash::page_of(ByteView name) {
@@ -258,8 +258,8 @@ std::optional<ByteView> Hash::find(ByteView name) {
   if (items_.has_failed()) {
     return std::nullopt;
   }
-  const Place place = place_of(page_of(name).content(), name, items_.budget());
-  return place.bytes != 0 ? std::optional{place.value} : std::nullopt;
+  const FieldLocation location = locate_field(page_of(name).content(), name, items_.budget());
+  return location.bytes != 0 ? std::optional{location.value} : std::nullopt;
 }
 
 Hash::Fields Hash::fields() {
@@ -359,17 +359,17 @@ bool Hash::set(ByteView name, ByteView value) {
   Bytes field;
   write_field(field, {name, value});
   Bytes& page = edit(page_of(name));
-  const Place place = place_of(page, name, items_.budget());
-  page.replace(place.offset, place.bytes, field);
-  reduce(bytes_, place.bytes);
+  const FieldLocation location = locate_field(page, name, items_.budget());
+  page.replace(location.offset, location.bytes, field);
+  reduce(bytes_, location.bytes);
   bytes_ += field.size();
-  size_ += place.bytes == 0 ? 1 : 0;
+  size_ += location.bytes == 0 ? 1 : 0;
   if (bytes_ > bytes_max) {
     return items_.budget().refuse(
         "the hash or set would be too large: it may take at most 512 MiB");
   }
   balance();
-  return place.bytes == 0;
+  return location.bytes == 0;
 }
 
 bool Hash::erase(ByteView name) {
@@ -377,12 +377,12 @@ bool Hash::erase(ByteView name) {
     return false;
   }
   Page& page = page_of(name);
-  const Place place = place_of(page.content(), name, items_.budget());
-  if (place.bytes == 0) {
+  const FieldLocation location = locate_field(page.content(), name, items_.budget());
+  if (location.bytes == 0) {
     return false;
   }
-  edit(page).erase(place.offset, place.bytes);
-  reduce(bytes_, place.bytes);
+  edit(page).erase(location.offset, location.bytes);
+  reduce(bytes_, location.bytes);
   reduce(size_, 1);
   return true;
 }

@@ -35,7 +35,7 @@ class Hash {
   /// Of all names and values, with their lengths.
   std::uint64_t bytes() const { return bytes_; }
   /// What such a field takes in its page.
-  static std::size_t least_bytes_of(ByteView name, ByteView value) {
+  static std::size_t bytes_min_of(ByteView name, ByteView value) {
     return 2 + name.size() + value.size();
   }
   /// The page that has this name, or would get it, in a hash of so many pages.

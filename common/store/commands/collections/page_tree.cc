@@ -17,7 +17,7 @@ namespace {
 /// Besides its entry; about.
 constexpr std::size_t slot_bytes = 4;
 /// Of any node but the root. So the levels grow with the logarithm, however long the entries are.
-constexpr std::size_t slots_least = 2;
+constexpr std::size_t slots_min = 2;
 constexpr std::uint64_t tree_levels_max = 64;
 /// See Budget::spend().
 constexpr std::size_t work_of_a_node = 16;
@@ -116,9 +116,9 @@ std::size_t first_not(std::size_t from, std::size_t to, auto is_before) {
 
 template <bool IsBranch>
 void PageTree::Node::read_slots() {
-  places.resize(usual_slots_max, boost::container::default_init);
-  Place* place = places.data();
-  const Place* last = place + usual_slots_max;
+  slot_infos.resize(usual_slots_max, boost::container::default_init);
+  SlotInfo* info = slot_infos.data();
+  const SlotInfo* last = info + usual_slots_max;
   const char* const begin = stored.data();
   std::size_t sum = 0;
   ByteView entry;
@@ -126,17 +126,18 @@ void PageTree::Node::read_slots() {
        take_string(rest, entry) && (!IsBranch || pass_two_varints(rest)); slot = rest) {
     const SlotShape shape{slot, entry, rest};
     do {
-      if (place == last) [[unlikely]] {
-        const std::size_t slots = places.size();
-        places.resize(2 * slots, boost::container::default_init);
-        place = places.data() + slots;
-        last = place + slots;
+      if (info == last) [[unlikely]] {
+        const std::size_t slots = slot_infos.size();
+        slot_infos.resize(2 * slots, boost::container::default_init);
+        info = slot_infos.data() + slots;
+        last = info + slots;
       }
-      *place++ = {static_cast<std::size_t>(rest.data() - begin), 0};
+      *info++ = {static_cast<std::size_t>(rest.data() - begin), 0};
       sum += entry.size();
     } while (shape.pass<IsBranch>(rest));
   }
-  places.resize(static_cast<std::size_t>(place - places.data()), boost::container::default_init);
+  slot_infos.resize(static_cast<std::size_t>(info - slot_infos.data()),
+                    boost::container::default_init);
   entry_bytes = sum;
 }
 
@@ -147,7 +148,7 @@ void PageTree::Node::read(ByteView bytes) {
   first_offset = stored.size() - bytes.size();
   level == 0 ? read_slots<false>() : read_slots<true>();
   stored = stored.substr(0, offset_of(size()));
-  if (places.empty() || level > tree_levels_max) {
+  if (slot_infos.empty() || level > tree_levels_max) {
     clear(0);
   }
 }
@@ -165,7 +166,7 @@ void PageTree::Node::clear(std::uint64_t new_level) {
   stored = {&levels[static_cast<std::size_t>(level)], 1};
   is_changed = false;
   first_offset = 1;
-  places.clear();
+  slot_infos.clear();
   entry_bytes = 0;
 }
 
@@ -180,7 +181,7 @@ void PageTree::Node::clear(std::uint64_t new_level) {
 [[gnu::flatten]] PageTree::Slot PageTree::Node::slot_at(std::size_t slot) const {
   Slot found{.entry = entry_at(slot)};
   if (level > 0) {
-    ByteView rest{found.entry.data() + found.entry.size(), content().data() + places[slot].end};
+    ByteView rest{found.entry.data() + found.entry.size(), content().data() + slot_infos[slot].end};
     found.page = static_cast<std::uint32_t>(read_varint(rest).value_or(0));
     found.entries = read_varint(rest).value_or(0);
   }
@@ -203,11 +204,11 @@ std::size_t PageTree::Node::bytes() const {
 }
 
 bool PageTree::Node::is_sparse() const {
-  return size() < slots_least || bytes() < node_bytes_max / 4;
+  return size() < slots_min || bytes() < node_bytes_max / 4;
 }
 
 bool PageTree::Node::is_overfull() const {
-  return size() >= 2 * slots_least && bytes() > node_bytes_max;
+  return size() >= 2 * slots_min && bytes() > node_bytes_max;
 }
 
 [[gnu::flatten]] std::size_t PageTree::Node::slot_for(ByteView entry) const {
@@ -224,8 +225,8 @@ bool PageTree::Node::is_overfull() const {
 
 /// `by` can be negative, modulo the range of its type.
 void PageTree::Node::move_ends(std::size_t from, std::size_t by) {
-  for (Place& place : std::span{places.data(), size()}.subspan(from)) {
-    place.end += static_cast<std::uint32_t>(by);
+  for (SlotInfo& info : std::span{slot_infos.data(), size()}.subspan(from)) {
+    info.end += static_cast<std::uint32_t>(by);
   }
 }
 
@@ -240,25 +241,26 @@ void PageTree::Node::insert(std::size_t slot, const Slot& value, std::uint32_t c
   to.finish();
   const std::size_t offset = offset_of(slot);
   edited.insert(offset, encoded);
-  places.insert(places.begin() + static_cast<std::ptrdiff_t>(slot), Place{offset, child});
+  slot_infos.insert(slot_infos.begin() + static_cast<std::ptrdiff_t>(slot),
+                    SlotInfo{offset, child});
   move_ends(slot, encoded.size());
   entry_bytes += value.entry.size();
 }
 
 void PageTree::Node::erase(std::size_t slot) {
   const std::size_t offset = offset_of(slot);
-  const std::size_t length = places[slot].end - offset;
+  const std::size_t length = slot_infos[slot].end - offset;
   entry_bytes -= entry_at(slot).size();
   edited.erase(offset, length);
-  places.erase(places.begin() + static_cast<std::ptrdiff_t>(slot));
+  slot_infos.erase(slot_infos.begin() + static_cast<std::ptrdiff_t>(slot));
   move_ends(slot, -length);
 }
 
 void PageTree::Node::set_entries(std::size_t slot, std::uint64_t count) {
   const ByteView entry = entry_at(slot);
-  ByteView old{entry.data() + entry.size(), edited.data() + places[slot].end};
+  ByteView old{entry.data() + entry.size(), edited.data() + slot_infos[slot].end};
   pass_varint(old);
-  const std::size_t offset = places[slot].end - old.size();
+  const std::size_t offset = slot_infos[slot].end - old.size();
   Bytes number;
   write_varint(number, count);
   if (number.size() == old.size()) [[likely]] {
@@ -271,7 +273,7 @@ void PageTree::Node::set_entries(std::size_t slot, std::uint64_t count) {
 
 /// The count is the slot's last varint. Mostly only its first byte changes.
 void PageTree::Node::add_entries(std::size_t slot, int gained) {
-  char* first = edited.data() + places[slot].end - 1;
+  char* first = edited.data() + slot_infos[slot].end - 1;
   while (static_cast<std::uint8_t>(first[-1]) >= 0x80) {
     --first;
   }
@@ -285,7 +287,7 @@ void PageTree::Node::add_entries(std::size_t slot, int gained) {
 void PageTree::Node::append(const Node& other, std::size_t from) {
   const std::size_t first = size();
   for (std::size_t slot = from; slot < other.size(); ++slot) {
-    places.push_back(other.places[slot]);
+    slot_infos.push_back(other.slot_infos[slot]);
     entry_bytes += other.entry_at(slot).size();
   }
   move_ends(first, edited.size() - other.offset_of(from));
@@ -293,7 +295,7 @@ void PageTree::Node::append(const Node& other, std::size_t from) {
 }
 
 void PageTree::Node::truncate(std::size_t slots) {
-  for (; size() > slots; places.pop_back()) {
+  for (; size() > slots; slot_infos.pop_back()) {
     entry_bytes -= entry_at(size() - 1).size();
   }
   edited.resize(offset_of(slots));
@@ -314,14 +316,14 @@ void PageTree::visit(const Node& node) {
   items_.budget().spend(work_of_a_node + node.size());
 }
 
-/// Returns Node::Place::child.
+/// Returns Node::SlotInfo::child.
 std::uint32_t PageTree::add_child(std::unique_ptr<Node> node) {
   children_.push_back(std::move(node));
   return static_cast<std::uint32_t>(children_.size());
 }
 
 PageTree::Node& PageTree::child_of(Node& branch, std::size_t slot) {
-  std::uint32_t& child = branch.places[slot].child;
+  std::uint32_t& child = branch.slot_infos[slot].child;
   if (child == 0) {
     auto node = std::make_unique_for_overwrite<Node>();
     node->page = branch.slot_at(slot).page;
@@ -463,7 +465,7 @@ void PageTree::split(Node& branch, std::size_t slot) {
   for (std::size_t bytes = 0; bytes < half; ++kept) {
     bytes += slot_bytes + left.entry_at(kept).size();
   }
-  kept = std::clamp(kept, slots_least, left.size() - slots_least);
+  kept = std::clamp(kept, slots_min, left.size() - slots_min);
 
   auto right = std::make_unique<Node>();
   right->clear(left.level);

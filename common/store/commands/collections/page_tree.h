@@ -60,13 +60,13 @@ class PageTree {
     std::uint64_t entries = 1;
   };
   struct Node {
-    struct Place {
-      Place() = default;
-      Place(std::size_t its_end, std::uint32_t its_child)
+    struct SlotInfo {
+      SlotInfo() = default;
+      SlotInfo(std::size_t its_end, std::uint32_t its_child)
           : end(static_cast<std::uint32_t>(its_end)), child(its_child) {}
 
       std::uint32_t end;    // of the slot, in content()
-      std::uint32_t child;  // 1 + its place in children_; 0: it is not loaded
+      std::uint32_t child;  // 1 + its index in children_; 0: it is not loaded
     };
 
     std::uint64_t level = 0;  // 0: a leaf
@@ -74,8 +74,8 @@ class PageTree {
     bool is_changed = false;  // then `edited` has its content
     ByteView stored;
     Bytes edited;
-    std::size_t first_offset = 1;                                   // behind the level
-    boost::container::small_vector<Place, usual_slots_max> places;  // one for each slot
+    std::size_t first_offset = 1;                                          // behind the level
+    boost::container::small_vector<SlotInfo, usual_slots_max> slot_infos;  // one for each slot
     std::size_t entry_bytes = 0;
 
     /// A page that is damaged, or has no slot, gives an empty leaf.
@@ -84,9 +84,9 @@ class PageTree {
     void read_slots();
     void clear(std::uint64_t new_level);
     ByteView content() const { return is_changed ? ByteView{edited} : stored; }
-    std::size_t size() const { return places.size(); }
+    std::size_t size() const { return slot_infos.size(); }
     std::size_t offset_of(std::size_t slot) const {
-      return slot == 0 ? first_offset : places[slot - 1].end;
+      return slot == 0 ? first_offset : slot_infos[slot - 1].end;
     }
     ByteView entry_at(std::size_t slot) const;
     Slot slot_at(std::size_t slot) const;

@@ -123,7 +123,7 @@ std::optional<double> read_score(ByteView text) {
 
 // --- reading -------------------------------------------------------------------------------------
 
-std::size_t SortedSet::least_bytes_of(ByteView name) {
+std::size_t SortedSet::bytes_min_of(ByteView name) {
   const std::size_t by_score = 2 + score_bytes + name.size();  // with its length and its half
   return 2 * by_score + name_hash_bytes + 1;
 }

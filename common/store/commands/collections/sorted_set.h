@@ -52,7 +52,7 @@ class SortedSet {
 
   std::uint64_t size() const { return tree_.size() / 2; }
   /// What both entries of such a member take in their pages.
-  static std::size_t least_bytes_of(ByteView name);
+  static std::size_t bytes_min_of(ByteView name);
   std::optional<double> find(ByteView name);
   /// How many members come before this one. It need not be in the set.
   std::uint64_t rank_of(const Member& member);

@@ -60,7 +60,7 @@ ScanPage Workspace::list(Scan scan) {
   }
   budget_->spend(page.keys.size() + work_of_a_key * entries_.size());
   for (const auto& [key, entry] : entries_.by_key()) {
-    if (scan.from == 0 && scan.keys_most > 0 && is_item_of(key, database_) && is_wanted(entry) &&
+    if (scan.from == 0 && scan.keys_max > 0 && is_item_of(key, database_) && is_wanted(entry) &&
         matches_glob(scan.pattern, parts_of(key).name, *budget_) && !was_listed(scan, key)) {
       page.keys.push_back(parts_of(key).name);
     }
@@ -69,7 +69,7 @@ ScanPage Workspace::list(Scan scan) {
 }
 
 std::uint64_t Workspace::size() {
-  std::uint64_t count = list({.keys_most = 0}).items;
+  std::uint64_t count = list({.keys_max = 0}).items;
   for (const auto& [key, entry] : entries_.by_key()) {
     if (is_item_of(key, database_)) {
       count += entry->content.exists ? 1 : 0;

@@ -53,7 +53,7 @@ struct Conversation final : LineOwner {
   void served(const LookAhead::Served& served) override {
     ran.push_back(std::to_string(served.gets) + "+" + std::to_string(served.puts));
   }
-  bool may_go_on() override {
+  bool may_continue() override {
     if (may_read == 0) {
       return false;
     }
@@ -70,9 +70,9 @@ struct Conversation final : LineOwner {
   void resubmit_deferred(std::size_t bytes) {
     session.queue().resubmit_deferred(bytes, [this](auto&&... get) { submit_again(get...); });
   }
-  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Place place) {
+  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Position position) {
     again.push_back(std::to_string(number) + " " + command.key);
-    fronts += place == AnswerQueue::Place::front ? 1U : 0U;
+    fronts += position == AnswerQueue::Position::front ? 1U : 0U;
     if (answers_again_at_once) {
       answer(number);
     }

@@ -86,9 +86,9 @@ BOOST_AUTO_TEST_CASE(a_write_waits_for_those_of_its_keys_only_if_the_service_cou
     for (const Service::Order order : {Service::Order::none, Service::Order::of_writes}) {
       Conversation talk;
       talk.answers_at_once = false;
-      talk.session.queue().see_order(order);
+      talk.session.queue().set_order(order);
       talk.feed(requests);
-      talk.session.queue().see_order(
+      talk.session.queue().set_order(
           Service::Order::of_writes);  // too late for the writes in flight
       talk.feed({});
       BOOST_TEST(talk.submitted.size() == (order == Service::Order::none ? 2U : 3U), requests);
@@ -103,7 +103,7 @@ BOOST_AUTO_TEST_CASE(a_replicas_read_that_is_answered_before_an_earlier_one_has_
   for (const Service::Order order : {Service::Order::none, Service::Order::of_writes}) {
     Conversation talk;
     talk.answers_at_once = false;
-    talk.session.queue().see_order(order);
+    talk.session.queue().set_order(order);
     talk.feed("GET a\nGET a\nGET b\n");
     BOOST_TEST(!talk.session.queue().overtakes(1));
     BOOST_TEST(talk.session.queue().overtakes(2));
@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(what_belongs_to_a_batch_takes_no_shortcut) {
   BOOST_TEST((talk.ran == std::vector<std::string>{"1+0"}));
 }
 
-BOOST_AUTO_TEST_CASE(more_requests_than_are_looked_at_at_once_take_the_shortcut_piece_by_piece) {
+BOOST_AUTO_TEST_CASE(more_requests_than_are_looked_at_at_once_take_the_shortcut_chunk_by_chunk) {
   constexpr std::size_t lines_max = wire::LinesAhead::lines_max;
   Conversation talk;
   talk.open_shortcut();
@@ -412,13 +412,13 @@ BOOST_AUTO_TEST_CASE(the_longest_line_is_read_and_one_byte_more_ends_the_session
 BOOST_AUTO_TEST_CASE(a_line_without_an_end_is_not_awaited_beyond_the_limit) {
   Conversation talk;
   talk.answers_at_once = false;
-  const std::string piece(64 * 1024, 'x');
+  const std::string chunk(64 * 1024, 'x');
   talk.feed("GET a\n");
   LineConversation::State state = LineConversation::State::need_input;
   std::size_t fed = 0;
-  for (; state == LineConversation::State::need_input; fed += piece.size()) {
-    BOOST_REQUIRE(fed <= wire::line_bytes_max + piece.size());
-    state = talk.feed(piece);
+  for (; state == LineConversation::State::need_input; fed += chunk.size()) {
+    BOOST_REQUIRE(fed <= wire::line_bytes_max + chunk.size());
+    state = talk.feed(chunk);
   }
   BOOST_TEST((state == LineConversation::State::finished));
   BOOST_TEST(talk.session.held_bytes() == 0U);
@@ -426,7 +426,7 @@ BOOST_AUTO_TEST_CASE(a_line_without_an_end_is_not_awaited_beyond_the_limit) {
   BOOST_TEST(talk.out == "VALUE a\nERROR the line is too long\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_value_of_the_largest_size_is_read_in_pieces) {
+BOOST_AUTO_TEST_CASE(a_value_of_the_largest_size_is_read_in_chunks) {
   const std::string value(value_bytes_max, 'v');
   const std::string line = "PUT key " + value + "\n";
   Conversation talk;
@@ -492,11 +492,11 @@ BOOST_AUTO_TEST_CASE(malformed_lines_are_told_with_their_length_and_answered_in_
   BOOST_TEST(talk.out.ends_with("\nVALUE b\n"));
 }
 
-BOOST_AUTO_TEST_CASE(any_bytes_in_any_pieces_are_answered_or_end_the_session) {
+BOOST_AUTO_TEST_CASE(any_bytes_in_any_chunks_are_answered_or_end_the_session) {
   Random random{3};
   for (int round = 0; round < 300; ++round) {
     Conversation talk;
-    for (int piece = 0; piece < 20; ++piece) {
+    for (int chunk = 0; chunk < 20; ++chunk) {
       Bytes bytes(random.below(2000), '\0');
       for (char& byte : bytes) {
         byte = random.chance(0.02) ? '\n' : static_cast<char>(random.next());

@@ -29,7 +29,7 @@ struct Talk final : LineOwner {
     return answers;
   }
 
-  bool may_go_on() override { return true; }
+  bool may_continue() override { return true; }
   void submit(std::uint64_t number, Command& command) override {
     submitted.push_back(command);
     Reply reply;

@@ -171,7 +171,7 @@ BOOST_AUTO_TEST_CASE(a_joining_node_counts_as_caught_up_when_it_is_at_most_one_r
   Announcements applicants;
   const auto caught_up = [&](std::uint64_t disk, std::uint64_t there, std::uint64_t here) {
     applicants.hear({.node = {9}, .disk = disk});
-    applicants.see_progress({9}, disk, there, here);
+    applicants.on_progress({9}, disk, there, here);
     return applicants.of({}, {9})->caught_up;
   };
   BOOST_TEST(!caught_up(5, 0, 0));  // the first report says nothing about the applicant's speed

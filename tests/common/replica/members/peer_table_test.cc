@@ -26,15 +26,15 @@ DisksOfCluster foreign_list() {
   return {.cluster = 8, .version = 9, .members = {{{1}, 81, ""}, {{2}, 82, ""}, {{3}, 83, ""}}};
 }
 
-Introduction member_on(std::uint64_t disk, const DisksOfCluster& list) {
-  return {.disk = disk, .standing = DiskStanding::member, .list = list};
+Handshake member_on(std::uint64_t disk, const DisksOfCluster& list) {
+  return {.disk = disk, .state = DiskMemberState::member, .list = list};
 }
-Introduction waiting_on(std::uint64_t disk, const DisksOfCluster& list = {}) {
-  return {.disk = disk, .standing = DiskStanding::waiting, .list = list};
+Handshake waiting_on(std::uint64_t disk, const DisksOfCluster& list = {}) {
+  return {.disk = disk, .state = DiskMemberState::waiting, .list = list};
 }
 
-MemberList members_of(const Introduction& own) {
-  MemberList members{.introduction = own};
+MemberList members_of(const Handshake& own) {
+  MemberList members{.handshake = own};
   for (const DiskOfMember& member : own.list.members) {
     members.members.push_back({.node = member.node, .address = member.address});
   }
@@ -43,12 +43,12 @@ MemberList members_of(const Introduction& own) {
 
 /// A PeerTable, with functions that call it as a transport would.
 struct TableOfNode {
-  explicit TableOfNode(NodeId self = {1}, const Introduction& own = member_on(10, new_list()))
+  explicit TableOfNode(NodeId self = {1}, const Handshake& own = member_on(10, new_list()))
       : table(self, {}) {
     table.meet(members_of(own));
   }
   /// Sends a hello and the first poll. Returns the connection, or 0 if the caller is refused.
-  PeerTable::Connection call(NodeId node, const Introduction& its, const std::string& address,
+  PeerTable::Connection call(NodeId node, const Handshake& its, const std::string& address,
                              bool invites = false) {
     ++connections;
     const bool accepted =
@@ -56,7 +56,7 @@ struct TableOfNode {
         table.on_poll(now, connections, its, invites) == std::nullopt;
     return accepted ? connections : 0;
   }
-  bool dial(NodeId node, const Introduction& its, const std::string& address) {
+  bool dial(NodeId node, const Handshake& its, const std::string& address) {
     return table.on_welcome(node, address, its).refusal == std::nullopt;
   }
 
@@ -96,7 +96,7 @@ BOOST_AUTO_TEST_CASE(a_restored_replica_refuses_a_peer_from_another_restore) {
     return member_on(10, {.members = {{{1}, 0, ""}, {{2}, 20, ""}, {{3}, disk_of_three, ""}}});
   };
   TableOfNode one{{1}, founder_that_met(0)};
-  one.table.see_restored();
+  one.table.set_restored();
   DisksOfCluster awaits_one = old_list();
   awaits_one.members.front().disk = 0;
   const auto two = one.call({2}, member_on(20, awaits_one), "two");
@@ -123,7 +123,7 @@ BOOST_FIXTURE_TEST_CASE(a_replaced_process_is_refused_once_its_replacement_is_re
   BOOST_TEST(dial({3}, member_on(33, new_list()), "new"));
   BOOST_TEST(!table.hears(old, {3}));
   BOOST_TEST(!table.return_path({3}));
-  BOOST_TEST(!table.on_hello(now, 9, {3}, waiting_on(99), "empty").introduces);
+  BOOST_TEST(!table.on_hello(now, 9, {3}, waiting_on(99), "empty").delivers_handshake);
 }
 
 BOOST_FIXTURE_TEST_CASE(
@@ -162,7 +162,7 @@ BOOST_FIXTURE_TEST_CASE(
 // address is noticed at the first start.
 BOOST_FIXTURE_TEST_CASE(a_starting_founder_gets_no_messages_over_the_connection_that_it_opened,
                         TableOfNode) {
-  BOOST_TEST(call({2}, {.disk = 20, .standing = DiskStanding::founding}, "two") != 0U);
+  BOOST_TEST(call({2}, {.disk = 20, .state = DiskMemberState::founding}, "two") != 0U);
   BOOST_TEST(!table.return_path({2}));
 }
 
@@ -171,9 +171,9 @@ BOOST_FIXTURE_TEST_CASE(a_starting_founder_gets_no_messages_over_the_connection_
 BOOST_AUTO_TEST_CASE(
     a_founder_that_lost_its_disk_gets_messages_over_the_connection_that_it_opened) {
   TableOfNode one{{1}, member_on(10, {.members = {{{2}, 20, ""}, {{3}, 30, ""}}})};
-  BOOST_TEST(one.call({2}, {.disk = 20, .standing = DiskStanding::founding}, "moved") != 0U);
+  BOOST_TEST(one.call({2}, {.disk = 20, .state = DiskMemberState::founding}, "moved") != 0U);
   BOOST_TEST(!one.table.return_path({2}));
-  const auto second = one.call({3}, {.disk = 33, .standing = DiskStanding::founding}, "new");
+  const auto second = one.call({3}, {.disk = 33, .state = DiskMemberState::founding}, "new");
   BOOST_TEST((one.table.return_path({3}) == second));
 }
 
@@ -186,7 +186,8 @@ BOOST_FIXTURE_TEST_CASE(a_new_member_must_run_at_the_address_that_the_operator_g
   BOOST_TEST(table.dials()[{3}] == Texts{"given"});
   BOOST_TEST(!table.invites({3}, "new"));
   BOOST_TEST(call({3}, waiting_on(30, new_list()), "old") == 0U);
-  BOOST_TEST(!table.on_hello(now, 9, {3}, member_on(83, foreign_list()), "foreign").introduces);
+  BOOST_TEST(
+      !table.on_hello(now, 9, {3}, member_on(83, foreign_list()), "foreign").delivers_handshake);
   BOOST_TEST(dial({3}, waiting_on(99), "given"));
   BOOST_TEST(call({3}, waiting_on(99), "given") != 0U);
   BOOST_TEST(call({3}, member_on(33, new_list()), "new") != 0U);
@@ -226,7 +227,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_exchanges_no_data_while_it_cannot_tell_which_clu
     TableOfNode three{{3}, waiting_on(33)};
     three.call({1}, member_on(10, {}), "one", true);
     BOOST_TEST(!three.table.awaits_invitation());
-    const Introduction foreign = member_on(82, foreign_list());
+    const Handshake foreign = member_on(82, foreign_list());
     BOOST_TEST((dials ? three.dial({2}, foreign, "two") : three.call({2}, foreign, "two") != 0));
     BOOST_TEST(three.table.awaits_invitation());
     three.call({1}, member_on(10, old_list()), "one", true);
@@ -253,12 +254,11 @@ namespace {
 struct CrowdedNetwork : TableOfNode {
   struct Other {
     NodeId node;
-    Introduction introduction;
+    Handshake handshake;
     std::string address;
   };
 
-  CrowdedNetwork(std::uint64_t seed, const Introduction& own)
-      : TableOfNode({1}, own), random(seed) {}
+  CrowdedNetwork(std::uint64_t seed, const Handshake& own) : TableOfNode({1}, own), random(seed) {}
 
   void step() {
     now += random.between(Duration{}, std::chrono::seconds{1});
@@ -266,13 +266,13 @@ struct CrowdedNetwork : TableOfNode {
     switch (random.below(5)) {
       case 0:
         callers[++connections] = &other;
-        table.on_hello(now, connections, other.node, other.introduction, other.address);
+        table.on_hello(now, connections, other.node, other.handshake, other.address);
         return;
       case 1:
         return poll(connections - random.below(4));
       case 2:
         links[other.node] = &other;
-        dial(other.node, other.introduction, other.address);
+        dial(other.node, other.handshake, other.address);
         return;
       case 3:
         return table.on_link_lost(other.node);
@@ -289,14 +289,14 @@ struct CrowdedNetwork : TableOfNode {
       return;
     }
     const Other& other = *callers[connection];
-    const bool invites = other.introduction.list.cluster != 0 && random.below(8) == 0;
-    if (table.on_poll(now, connection, other.introduction, invites)) {
+    const bool invites = other.handshake.list.cluster != 0 && random.below(8) == 0;
+    if (table.on_poll(now, connection, other.handshake, invites)) {
       return;
     }
     invited = invited || invites;
     const Other* const receiver = receiver_of(other.node);
     BOOST_REQUIRE(receiver != nullptr);
-    if (other.introduction.disk == 33 && !table.awaits_invitation()) {
+    if (other.handshake.disk == 33 && !table.awaits_invitation()) {
       BOOST_REQUIRE(receiver == &other);
       BOOST_REQUIRE(std::ranges::all_of(partners(), [&](const Other* each) {
         return each->node != other.node || each == &other;
@@ -309,7 +309,7 @@ struct CrowdedNetwork : TableOfNode {
     return path ? callers.at(*path) : table.uses_link(node) ? links.at(node) : nullptr;
   }
 
-  /// Returns the processes that may exchange messages other than introductions with the replica.
+  /// Returns the processes that may exchange messages other than handshakes with the replica.
   std::set<const Other*> partners() const {
     std::set<const Other*> all{receiver_of({2}), receiver_of({3})};
     all.erase(nullptr);
@@ -347,7 +347,7 @@ BOOST_AUTO_TEST_CASE(a_member_never_talks_to_another_cluster) {
     for (int step = 0; step < crowded_steps; ++step) {
       network.step();
       BOOST_REQUIRE(std::ranges::none_of(network.partners(), [](const auto* other) {
-        return other->introduction.list.cluster == 8;
+        return other->handshake.list.cluster == 8;
       }));
       for (const auto& [node, addresses] : network.table.dials()) {
         BOOST_REQUIRE(addresses == Texts{node.value == 2 ? "two" : "new"});
@@ -365,7 +365,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_talks_only_to_the_cluster_that_adds_it) {
     for (int step = 0; step < crowded_steps; ++step) {
       network.step();
       for (const auto* const other : network.partners()) {
-        clusters.insert(other->introduction.list.cluster);
+        clusters.insert(other->handshake.list.cluster);
       }
       BOOST_REQUIRE(clusters.size() <= (network.invited ? 1U : 0U));
     }

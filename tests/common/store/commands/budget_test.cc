@@ -65,8 +65,8 @@ struct Collections {
     }
   }
 
-  /// With `room` units left, so that small collections reach the limit.
-  Spent run(const std::string& text, std::uint64_t room = Budget::work_max) {
+  /// With `work_left` units left, so that small collections reach the limit.
+  Spent run(const std::string& text, std::uint64_t work_left = Budget::work_max) {
     std::istringstream stream{text};
     const std::vector<std::string> given{std::istream_iterator<std::string>{stream}, {}};
     std::vector<ByteView> words{given.begin(), given.end()};
@@ -75,7 +75,7 @@ struct Collections {
     Request request;
     request.commands = command;
     Budget budget{level};
-    budget.spend(Budget::work_max - room);
+    budget.spend(Budget::work_max - work_left);
     Workspace items{store, store.basis()};
     items.begin(budget);
     Spent spent;
@@ -85,7 +85,7 @@ struct Collections {
     } else {
       spent.answer = budget.refusal();
     }
-    spent.work = budget.work() - (Budget::work_max - room);
+    spent.work = budget.work() - (Budget::work_max - work_left);
     spent.touched_bytes = items.touched_bytes();
     return spent;
   }
@@ -238,10 +238,10 @@ BOOST_AUTO_TEST_CASE(a_command_that_needs_little_of_a_large_collection_costs_lit
 /// Each member of these costs what one of a million does.
 BOOST_AUTO_TEST_CASE(the_budget_has_room_for_a_million_short_members) {
   Collections now{2};
-  constexpr std::uint64_t room = Budget::work_max / 1'000'000;
-  BOOST_TEST(!now.run("SMEMBERS s", room * 20'000).is_refused());
-  BOOST_TEST(!now.run("SUNION s few", room * 20'000).is_refused());
-  BOOST_TEST(!now.run("ZRANGE z 0 -1", room * 5000).is_refused());
+  constexpr std::uint64_t work_left = Budget::work_max / 1'000'000;
+  BOOST_TEST(!now.run("SMEMBERS s", work_left * 20'000).is_refused());
+  BOOST_TEST(!now.run("SUNION s few", work_left * 20'000).is_refused());
+  BOOST_TEST(!now.run("ZRANGE z 0 -1", work_left * 5000).is_refused());
 }
 
 BOOST_AUTO_TEST_CASE(members_come_in_the_order_of_their_bytes) {

@@ -18,17 +18,17 @@ struct World {
     const Command command{
         .verb = Verb::put, .key = "k" + std::to_string(number), .value = std::string(1'000, 'v')};
     Reply told;
-    room.submit(command, [&told](const Reply& reply) { told = reply; });
+    service.submit(command, [&told](const Reply& reply) { told = reply; });
     return told.status;
   }
   Status erase(int number) {
     ReplyView reply;
-    room.try_now({.verb = Verb::erase, .key = "k" + std::to_string(number)}, reply);
+    service.try_now({.verb = Verb::erase, .key = "k" + std::to_string(number)}, reply);
     return reply.status;
   }
 
   Store store;
-  StoreService room{store, bytes_max};
+  StoreService service{store, bytes_max};
 };
 
 }  // namespace
@@ -41,16 +41,16 @@ BOOST_AUTO_TEST_CASE(a_full_store_takes_deletes_and_reads_alone) {
   }
   BOOST_TEST(world.store.memory_bytes() <= bytes_max + bytes_max / 16);
   BOOST_TEST(world.store.memory_bytes() > bytes_max / 2);
-  BOOST_TEST(!world.room.healthy());
+  BOOST_TEST(!world.service.healthy());
   ReplyView reply;
-  BOOST_TEST(world.room.try_now({.verb = Verb::put, .key = "new"}, reply));
+  BOOST_TEST(world.service.try_now({.verb = Verb::put, .key = "new"}, reply));
   BOOST_TEST((reply.reason == FailureReason::store_is_full));
-  BOOST_TEST(world.room.try_now({.verb = Verb::get, .key = "k0"}, reply));
+  BOOST_TEST(world.service.try_now({.verb = Verb::get, .key = "k0"}, reply));
   BOOST_TEST((reply.status == Status::ok));
   for (int i = 0; i < count; ++i) {
     BOOST_TEST((world.erase(i) == Status::ok));
   }
-  BOOST_TEST(world.room.healthy());
+  BOOST_TEST(world.service.healthy());
   BOOST_TEST((world.put(0) == Status::ok));
 }
 
@@ -100,9 +100,9 @@ BOOST_AUTO_TEST_CASE(a_small_cache_of_many_shards_keeps_the_key_that_is_always_r
 
 BOOST_AUTO_TEST_CASE(only_a_cache_stands_before_the_store) {
   World world;
-  Evictor cache{world.room, bytes_max, [&world] { return world.store.used_bytes(); }};
+  Evictor cache{world.service, bytes_max, [&world] { return world.store.used_bytes(); }};
   BOOST_TEST(cache.near_store() == nullptr);
-  BOOST_TEST(world.room.near_store() == &world.store);
+  BOOST_TEST(world.service.near_store() == &world.store);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

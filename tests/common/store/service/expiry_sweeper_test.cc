@@ -89,7 +89,7 @@ BOOST_AUTO_TEST_CASE(one_replica_erases_at_once_whatever_the_numbers_are) {
   list.leader = NodeId{9};
   BOOST_TEST(seconds(true) == "204");
   BOOST_TEST(seconds(false) == "024");
-  list.members.front().standing = MemberStanding::joining;
+  list.members.front().state = MemberState::joining;
   BOOST_TEST(seconds(false).substr(1) == "02");
 }
 

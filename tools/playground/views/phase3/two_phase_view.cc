@@ -130,11 +130,11 @@ class TwoPhaseView final : public playground::View {
 }  // namespace kv::two_phase
 
 kv::playground::ShownProtocol kv::playground::shown_two_phase(std::string_view flags,
-                                                              Level note_level) {
+                                                              Level log_level) {
   if (!flags.empty()) {
     return {};
   }
   two_phase::TwoPhaseOptions options = two_phase::options_of({});
-  options.note_level = note_level;
+  options.log_level = log_level;
   return {make_simulated_two_phase(options, false), std::make_unique<two_phase::TwoPhaseView>()};
 }

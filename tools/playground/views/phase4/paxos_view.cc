@@ -142,12 +142,12 @@ class PaxosView final : public playground::View {
         applied - std::min<std::uint64_t>(applied, playground::entries_shown_max) + 1;
     for (std::uint64_t slot = from; slot <= applied; ++slot) {
       if (const Bytes* value = learner.value_at({slot})) {
-        shown.push_back({.place = slot, .text = text_of_value(*value), .chosen = true});
+        shown.push_back({.index = slot, .text = text_of_value(*value), .chosen = true});
       }
     }
     if (acceptor != nullptr) {
       for (const Proposal& each : acceptor->accepted_after(learner.applied())) {
-        shown.push_back({.place = each.slot.value,
+        shown.push_back({.index = each.slot.value,
                          .text = text_of_value(each.value),
                          .ballot = to_text(each.ballot)});
       }
@@ -171,7 +171,7 @@ void add(JsonObject& out, ByteView bytes, auto text, bool quiet = false) {
   }
 }
 
-std::string places(const std::vector<SlotRange>& slots) {
+std::string slots_text(const std::vector<SlotRange>& slots) {
   const auto text_of = [](const SlotRange& range) {
     return "slot " + std::to_string(range.first.value) +
            (range.last == range.first ? "" : " to " + std::to_string(range.last.value));
@@ -181,7 +181,7 @@ std::string places(const std::vector<SlotRange>& slots) {
 
 void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
   const auto nothing = [](const auto&...) { return std::string{}; };
-  switch (kind_of(bytes).value_or(Kind::introduction)) {
+  switch (kind_of(bytes).value_or(Kind::handshake)) {
     case Kind::prepare:
       return add<Prepare>(
           out, bytes, [](const Prepare& message) { return "ballot " + to_text(message.ballot); });
@@ -197,7 +197,7 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
                          [](const Accept&, ByteView value) { return text_of_value(value); });
     case Kind::accepted:
       return add<Accepted>(out, bytes,
-                           [](const Accepted& message) { return places(message.slots); });
+                           [](const Accepted& message) { return slots_text(message.slots); });
     case Kind::refused:
       return add<Refused>(out, bytes, [](const Refused& message) {
         return "promised " + to_text(message.promised);
@@ -245,8 +245,7 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
 
 }  // namespace kv::paxos
 
-kv::playground::ShownProtocol kv::playground::shown_paxos(std::string_view flags,
-                                                          Level note_level) {
+kv::playground::ShownProtocol kv::playground::shown_paxos(std::string_view flags, Level log_level) {
   const auto accept = [&flags](std::string_view flag) {
     const bool is_next = flags.starts_with(flag);
     flags.remove_prefix(is_next ? std::min(flag.size() + 1, flags.size()) : 0);
@@ -254,7 +253,7 @@ kv::playground::ShownProtocol kv::playground::shown_paxos(std::string_view flags
   };
   using enum paxos::AcceptorMemory;
   paxos::PaxosOptions options = paxos::simulated_options();
-  options.note_level = note_level;
+  options.log_level = log_level;
   options.leadership = accept("--leader none") ? paxos::Leadership::none : options.leadership;
   options.acceptor = accept("--acceptor ask-majority") ? ask_majority
                      : accept("--acceptor diskless")   ? diskless

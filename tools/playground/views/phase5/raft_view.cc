@@ -4,7 +4,7 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/replica/raft_replica.h"
@@ -35,7 +35,7 @@ class RaftView final : public playground::View {
  public:
   void replica(const Replica& replica, const std::set<std::string>& keys,
                JsonObject& out) override {
-    const RaftNode* node = static_cast<const RaftReplica&>(replica).raft_node();
+    const RaftStore* node = static_cast<const RaftReplica&>(replica).raft_store();
     if (node == nullptr) {
       return;
     }
@@ -47,7 +47,7 @@ class RaftView final : public playground::View {
   }
 
   Instant election_at(const Replica& replica) const override {
-    const RaftNode* node = static_cast<const RaftReplica&>(replica).raft_node();
+    const RaftStore* node = static_cast<const RaftReplica&>(replica).raft_store();
     return node == nullptr || node->raft().leads() ? never : node->raft().wake_at();
   }
 
@@ -72,7 +72,7 @@ class RaftView final : public playground::View {
     Index index = log.last() - std::min<std::uint64_t>(held, playground::entries_shown_max) + 1;
     for (; index <= log.last(); ++index) {
       const EntryView entry = log.at(index);
-      shown.push_back({.place = index.value,
+      shown.push_back({.index = index.value,
                        .term = entry.term.value,
                        .text = text_of_entry(entry),
                        .chosen = index <= raft.commit()});
@@ -154,11 +154,11 @@ class RaftView final : public playground::View {
 
 }  // namespace kv::raft
 
-kv::playground::ShownProtocol kv::playground::shown_raft(std::string_view flags, Level note_level) {
+kv::playground::ShownProtocol kv::playground::shown_raft(std::string_view flags, Level log_level) {
   if (!flags.empty() && flags != "--append-bytes-max 1") {
     return {};
   }
   const std::size_t append_bytes_max = flags.empty() ? raft::simulated_append_bytes_max : 1;
-  return {raft::make_simulated_raft(note_level, false, append_bytes_max),
+  return {raft::make_simulated_raft(log_level, false, append_bytes_max),
           std::make_unique<raft::RaftView>()};
 }

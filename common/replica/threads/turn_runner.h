@@ -1,5 +1,5 @@
-// The implementation of ReplicaHost, which drives a HostCore with real threads, disks and sockets.
-// replica_host.cc starts and stops it, and replica_host_driver.cc runs its turns.
+// The implementation of ReplicaHost, which drives a MainLoop with real threads, disks and sockets.
+// replica_host.cc starts and stops it, and turn_runner.cc runs its turns.
 #pragma once
 
 #include <atomic>
@@ -14,7 +14,7 @@
 
 #include "common/os/clock.h"
 #include "common/os/guest/forks.h"
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/replica/threads/busy_monitor.h"
 #include "common/replica/threads/disk_threads.h"
 #include "common/replica/threads/host_metrics.h"
@@ -26,13 +26,13 @@
 
 namespace kv::host {
 
-class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
+class ReplicaHost::TurnRunner final : public ReplicaHost, private LoopEnvironment {
  public:
-  Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
-  ~Driver() override;
+  TurnRunner(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
+  ~TurnRunner() override;
   /// Skips the destructor in a forked child. There, the destructors of this object's fields would
   /// wait for threads that exist only in the parent.
-  static void operator delete(Driver* driver, std::destroying_delete_t);
+  static void operator delete(TurnRunner* driver, std::destroying_delete_t);
 
   Result<> prepare_failures() { return roles_.plan_failures(*replica_); }
   Result<> recover(Disk& disk);
@@ -73,10 +73,12 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   double gauge(std::size_t number) const override { return published_.gauges.at(number).load(); }
 
  private:
-  // The implementation of the HostDriver interface.
+  // The implementation of the LoopEnvironment interface.
   Instant now() const override { return run_now(); }
   Stamp stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) override;
-  void note(Level level, std::string_view fields) override { metrics_.note(level, fields); }
+  void log_event(Level level, std::string_view fields) override {
+    metrics_.log_event(level, fields);
+  }
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Done& done) override;
   void publish(std::vector<ChangeBatch>& changes) override { feed_.add(changes); }
@@ -85,19 +87,19 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   bool may_be_in_outage() const override { return !published_.serving; }
   Outage outage() override;
   void fail(const std::string& why) override;
-  void see_call() override { metrics_.on_call(); }
-  void see_message(const PeerMessage& message) override { metrics_.on_message(message); }
-  void see_request(const WaitingRequest& request) override { metrics_.on_request(request); }
-  void see_group(const Command& group, std::span<const Requester> requesters) override {
+  void on_call() override { metrics_.on_call(); }
+  void on_message(const PeerMessage& message) override { metrics_.on_message(message); }
+  void on_request(const WaitingRequest& request) override { metrics_.on_request(request); }
+  void on_group(const Command& group, std::span<const Requester> requesters) override {
     metrics_.on_group(group, requesters);
   }
-  void see_effects(const Effects& effects) override { metrics_.on_effects(effects); }
-  void see_snapshot(SnapshotEvent event) override {
+  void on_effects(const Effects& effects) override { metrics_.on_effects(effects); }
+  void on_snapshot(SnapshotEvent event) override {
     metrics_.counts().snapshots.add(event == SnapshotEvent::taken ? 1 : 0);
   }
 
   Result<> open_directory(Disk& disk);
-  HostCore::Options core_options(Disk& disk);
+  MainLoop::Options core_options(Disk& disk);
   void add(const Command& command, Done done, ReplicaInbox::Wake wake);
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleControl::Request& request);
@@ -115,7 +117,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void on_messages(std::vector<PeerMessage>& messages);
   void on_progress();
   void run_borrowed_turns();
-  void turn(HostCore::Pace pace);
+  void turn(MainLoop::Pace pace);
   void flush_sends();
   Instant due() const;
   bool is_done() const;
@@ -146,7 +148,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
 
   // Only the thread that currently runs the host's loop (the worker of ReplicaInbox) uses these.
   HostMetrics metrics_;
-  std::unique_ptr<HostCore> core_;
+  std::unique_ptr<MainLoop> core_;
   TurnInput input_;
   std::vector<Send> outgoing_;  // the messages that flush_sends() has yet to send
   std::uint64_t next_msg_ = 0;

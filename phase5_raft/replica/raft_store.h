@@ -33,12 +33,12 @@
 
 namespace kv::raft {
 
-class RaftNode final : private StateSnapshots {
+class RaftStore final : private StateSnapshots {
  public:
-  RaftNode(NodeId self, const std::vector<NodeId>& members, const RaftReplicaOptions& options);
-  RaftNode(const RaftNode&) = delete;
-  RaftNode& operator=(const RaftNode&) = delete;
-  ~RaftNode() override = default;
+  RaftStore(NodeId self, const std::vector<NodeId>& members, const RaftReplicaOptions& options);
+  RaftStore(const RaftStore&) = delete;
+  RaftStore& operator=(const RaftStore&) = delete;
+  ~RaftStore() override = default;
 
   // As in kv::Replica:
   void restore(ByteView snapshot_chunk);
@@ -63,10 +63,10 @@ class RaftNode final : private StateSnapshots {
 
   // As in kv::Audited:
   std::vector<DataDigest> digests() const { return digests_.all(); }
-  void see_verdict(DataVerdict verdict);
+  void on_verdict(DataVerdict verdict);
 
   /// Produces the snapshot with which a founder of a restored cluster starts.
-  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
+  static void write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk);
   /// A backup of a stopped replica calls this instead of start(). It applies the rest of the log as
   /// if it were committed, and returns how many entries that were.
   std::size_t apply_undecided();
@@ -135,7 +135,7 @@ class RaftNode final : private StateSnapshots {
 
   // Disks and members (raft_disks.cc):
   void start_disk(Instant now, Effects& out);
-  void on_introduction(Instant now, NodeId from, const Introduction& introduction, Effects& out);
+  void on_handshake(Instant now, NodeId from, const Handshake& handshake, Effects& out);
   void tick_disk(Instant now, Effects& out);
   void check_disk_identity(Instant now, Effects& out);
   void update_members(Instant now, Effects& out);
@@ -179,8 +179,8 @@ class RaftNode final : private StateSnapshots {
   bool anything_waits() const;
   void answer(RequestId id, Status status, const char* why, Effects& out);
   void refuse_as_diverged(RequestId id, Effects& out);
-  bool noting(Level level) const { return level >= options_.note_level; }
-  void note_op(const char* event, Index index, const Command& command, Effects& out) const;
+  bool noting(Level level) const { return level >= options_.log_level; }
+  void log_op(const char* event, Index index, const Command& command, Effects& out) const;
 
   const NodeId self_;
   const RaftReplicaOptions options_;
@@ -232,7 +232,7 @@ class RaftNode final : private StateSnapshots {
   MemberChanges changes_{self_, raft_, identity_, options_};
   Raft::ConfigurationMark seen_configuration_;
   std::uint64_t members_version_ = 1;
-  Introduction last_introduction_;  // as in the last members()
+  Handshake last_handshake_;  // as in the last members()
   std::uint64_t newest_ = 0;  // the version of the newest known list, as in the last members()
   bool may_complete_ = true;  // the member list may lack something that is known
 

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
 
-Result<HostCore::Recovery> HostCore::recover() {
+Result<MainLoop::Recovery> MainLoop::recover() {
   if (const Result<> marks = auditor_.recover(options_.self); !marks) {
     return marks.error();
   }
@@ -29,7 +29,7 @@ Result<HostCore::Recovery> HostCore::recover() {
   }
   const auto read = journal_.recover(*from, [this](ByteView record) {
     snapshots_.count_record(record);
-    driver_.see_recovered(record);
+    driver_.on_recovered(record);
     replica_.recover(record);
   });
   // Remove an unfinished snapshot only if the whole journal could be read. That is also the case if
@@ -51,13 +51,14 @@ Result<HostCore::Recovery> HostCore::recover() {
                   .torn_bytes = read->torn_bytes};
 }
 
-void HostCore::forget_spare_copy(const std::string& why) {
-  driver_.note(Level::error,
-               wire::LogFields{}
-                   .add("event", "spare_copy_damaged")
-                   .add("why", why + ". The damaged files were only a spare copy, so the replica "
-                                     "starts without them. Check the disk")
-                   .text());
+void MainLoop::forget_spare_copy(const std::string& why) {
+  driver_.log_event(
+      Level::error,
+      wire::LogFields{}
+          .add("event", "spare_copy_damaged")
+          .add("why", why + ". The damaged files were only a spare copy, so the replica "
+                            "starts without them. Check the disk")
+          .text());
   for (const storage::SnapshotFiles::Kept& snapshot : std::vector{snapshot_files().kept()}) {
     if (snapshot.record < journal_.first_record()) {
       snapshot_files().forget(snapshot);
@@ -67,15 +68,15 @@ void HostCore::forget_spare_copy(const std::string& why) {
 
 /// Falls back to an older snapshot if the newest one is damaged. The journal's recovery later
 /// checks that it still has all records since that older snapshot.
-Result<std::uint64_t> HostCore::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
+Result<std::uint64_t> MainLoop::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
   return snapshot_files().restore(on_chunk, [this](const std::string& why) {
-    driver_.note(Level::error,
-                 wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
-    driver_.see_snapshot(SnapshotEvent::damaged);
+    driver_.log_event(Level::error,
+                      wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
+    driver_.on_snapshot(SnapshotEvent::damaged);
   });
 }
 
-void HostCore::kill_role(const std::string& role, bool by_chance) {
+void MainLoop::kill_role(const std::string& role, bool by_chance) {
   check(roles_ != nullptr);
   if (down_roles_.dead[role]++ > 0 || std::erase(down_roles_.revived, role) > 0) {
     return;  // the role is down already
@@ -83,10 +84,10 @@ void HostCore::kill_role(const std::string& role, bool by_chance) {
   roles_->kill_role(role);
   wire::LogFields fields;
   fields.add("event", "role_died").add("role", role);
-  driver_.note(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
+  driver_.log_event(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
 }
 
-void HostCore::revive_role(const std::string& role) {
+void MainLoop::revive_role(const std::string& role) {
   const auto dead = down_roles_.dead.find(role);
   if (dead != down_roles_.dead.end() && --dead->second == 0) {
     down_roles_.dead.erase(dead);
@@ -96,7 +97,7 @@ void HostCore::revive_role(const std::string& role) {
 
 /// Restarts at most one revived role. A restart needs all records to be durable, so the Replica
 /// gets no input until then.
-void HostCore::restart_roles(Pace pace) {
+void MainLoop::restart_roles(Pace pace) {
   if (!down_roles_.revived.empty() && !effects_.empty()) {
     apply_effects();  // the restarted role must find these records in the journal
   }
@@ -109,12 +110,12 @@ void HostCore::restart_roles(Pace pace) {
   down_roles_.pause_input = !down_roles_.revived.empty() && snapshots_.idle();
 }
 
-bool HostCore::may_restart_role() const {
+bool MainLoop::may_restart_role() const {
   return !down_roles_.revived.empty() && snapshots_.idle() &&
          journal_.durable_records() == journal_.next_record();
 }
 
-void HostCore::restart_role(const std::string& role) {
+void MainLoop::restart_role(const std::string& role) {
   check(roles_ != nullptr);
   const Instant begun = driver_.now();
   const auto restore = [&](ByteView chunk) { roles_->restore_role(role, chunk); };
@@ -129,14 +130,14 @@ void HostCore::restart_role(const std::string& role) {
   }
   now_ = driver_.now();
   roles_->start_role(role, now_, effects_);
-  driver_.see_call();
-  driver_.note(Level::warn, wire::LogFields{}
-                                .add("event", "role_born")
-                                .add("role", role)
-                                .add("snapshot_record", *from)
-                                .add("records", journal_.next_record() - *from)
-                                .add("us", (now_ - begun).count())
-                                .text());
+  driver_.on_call();
+  driver_.log_event(Level::warn, wire::LogFields{}
+                                     .add("event", "role_born")
+                                     .add("role", role)
+                                     .add("snapshot_record", *from)
+                                     .add("records", journal_.next_record() - *from)
+                                     .add("us", (now_ - begun).count())
+                                     .text());
 }
 
 }  // namespace kv::host

@@ -1,5 +1,5 @@
 // Runs one Replica: recovers it from the disk, delivers its input, and applies its effects in the
-// order that common/kv/replica.h promises. HostCore has no thread and no clock, so the same code
+// order that common/kv/replica.h promises. MainLoop has no thread and no clock, so the same code
 // runs in servers (ReplicaHost) and in the simulator (sim::Node).
 //
 // A *turn* is one iteration of the main loop, like one Ready of etcd's Raft. It delivers all input
@@ -35,8 +35,8 @@
 #include "common/replica/loop/ailments/slow_disks.h"
 #include "common/replica/loop/busy_time.h"
 #include "common/replica/loop/disk_keeper.h"
-#include "common/replica/loop/host_driver.h"
 #include "common/replica/loop/input_queue.h"
+#include "common/replica/loop/loop_environment.h"
 #include "common/replica/loop/open_requests.h"
 #include "common/replica/loop/requests/request_queue.h"
 #include "common/replica/loop/snapshot_taker.h"
@@ -49,7 +49,7 @@ namespace kv::host {
 
 /// Call recover() and start(). Then call turn() whenever input waits, the disk reports progress, or
 /// due() has come. Use it from one thread at a time.
-class HostCore {
+class MainLoop {
  public:
   struct Options {
     NodeId self;
@@ -83,7 +83,7 @@ class HostCore {
     /// For at most this long after the start, writes wait until the host knows whether enough
     /// replicas are reachable.
     Duration outage_known_after{};
-    std::size_t window_bytes_least = WriteWindow::bytes_least_default;
+    std::size_t window_bytes_min = WriteWindow::bytes_min_default;
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
@@ -96,8 +96,8 @@ class HostCore {
   enum class Pace : bool { quick, any };
 
   /// All arguments except `options` must outlive the core.
-  HostCore(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
-           HostDriver& driver, const Options& options);
+  MainLoop(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
+           LoopEnvironment& driver, const Options& options);
 
   /// Loads the newest intact snapshot and the later records into the Replica. Fails if acknowledged
   /// records may be lost.
@@ -175,7 +175,7 @@ class HostCore {
     bool pause_input = false;  // true until a revived role has restarted
   };
 
-  // Defined in host_core.cc:
+  // Defined in main_loop.cc:
   std::size_t take_input(TurnInput& input);
   std::size_t deliver_messages();
   void end_start();
@@ -203,7 +203,7 @@ class HostCore {
     return !stopping() && down_roles_.dead.empty() && down_roles_.revived.empty();
   }
 
-  // Defined in host_core_ailments.cc:
+  // Defined in main_loop_ailments.cc:
   bool take_host_message(const PeerMessage& message);
   void deliver_busy_signals();
   void signal_new_segment();
@@ -212,7 +212,7 @@ class HostCore {
   void keep_disk();
   Instant disk_work_due() const;
 
-  // Defined in host_core_recovery.cc:
+  // Defined in main_loop_recovery.cc:
   storage::SnapshotFiles& snapshot_files() { return snapshots_.writer().files(); }
   Result<std::uint64_t> restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk);
   void forget_spare_copy(const std::string& why);
@@ -222,7 +222,7 @@ class HostCore {
 
   Replica& replica_;
   storage::Journal& journal_;
-  HostDriver& driver_;
+  LoopEnvironment& driver_;
   const Options options_;
   Members* const members_;
   Roles* const roles_;

@@ -1,6 +1,6 @@
-// Takes clients' commands, runs the turns of a HostCore on real threads, and connects it to the
+// Takes clients' commands, runs the turns of a MainLoop on real threads, and connects it to the
 // transport, the log and the metrics.
-#include "common/replica/threads/replica_host_driver.h"
+#include "common/replica/threads/turn_runner.h"
 
 #include <algorithm>
 #include <functional>
@@ -52,7 +52,7 @@ void warn_program(const std::string& why) {
 
 // --- callbacks of the embedding program ----------------------------------------------------------
 
-void ReplicaHost::Driver::call(const Done& done, const Reply& reply) const {
+void ReplicaHost::TurnRunner::call(const Done& done, const Reply& reply) const {
   if (done) {
     run_callback(
         *this, [&] { done(reply); }, warn_program);
@@ -62,7 +62,7 @@ void ReplicaHost::Driver::call(const Done& done, const Reply& reply) const {
 /// Calls a function from the Options. If it throws, the host fails, because the host can't continue
 /// without the result.
 template <typename Hook>
-void ReplicaHost::Driver::call_hook(const Hook& hook) {
+void ReplicaHost::TurnRunner::call_hook(const Hook& hook) {
   run_callback(*this, hook, [this](const std::string& why) {
     if (!has_failed_) {
       fail(why);
@@ -70,14 +70,14 @@ void ReplicaHost::Driver::call_hook(const Hook& hook) {
   });
 }
 
-bool ReplicaHost::Driver::is_in_callback() const {
+bool ReplicaHost::TurnRunner::is_in_callback() const {
   return host_in_callback == this;
 }
 
 // --- clients' commands ---------------------------------------------------------------------------
 
 /// submit() and gather() are this function. They differ only in `wake`.
-void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
+void ReplicaHost::TurnRunner::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
   if (refuse_if_forked(done)) {
     return;
   }
@@ -93,7 +93,7 @@ void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::W
   }
 }
 
-void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
+void ReplicaHost::TurnRunner::add(WaitingRequest request, ReplicaInbox::Wake wake) {
   if (bytes_of(request.command) > command_bytes_max) {
     return refuse(request.done, {.status = Status::bad_request,
                                  .why = "the command is too long: it may have at most " +
@@ -109,25 +109,25 @@ void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
 // --- turns ---------------------------------------------------------------------------------------
 
 /// The host's own thread runs this loop.
-void ReplicaHost::Driver::run() {
-  turn(HostCore::Pace::any);
+void ReplicaHost::TurnRunner::run() {
+  turn(MainLoop::Pace::any);
   while (!is_done()) {
     inbox_.end_work(due(), nullptr);
     inbox_.wait_for_work(input_);
-    turn(HostCore::Pace::any);
+    turn(MainLoop::Pace::any);
   }
   core_->expire_all_requests();
   serve_role_requests();
   metrics_.log_stop();
 }
 
-void ReplicaHost::Driver::serve_role_requests() {
-  roles_.serve_requests(*core_, std::bind_front(&Driver::call, this));
+void ReplicaHost::TurnRunner::serve_role_requests() {
+  roles_.serve_requests(*core_, std::bind_front(&TurnRunner::call, this));
 }
 
 /// The thread that received `messages` calls this. That thread runs the turn, unless another thread
 /// is running one.
-void ReplicaHost::Driver::on_messages(std::vector<PeerMessage>& messages) {
+void ReplicaHost::TurnRunner::on_messages(std::vector<PeerMessage>& messages) {
   if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {
     return messages.empty() ? inbox_.request_turn() : inbox_.add(messages);
   }
@@ -137,14 +137,14 @@ void ReplicaHost::Driver::on_messages(std::vector<PeerMessage>& messages) {
 }
 
 /// A thread of the journal or of a role calls this when it has made progress.
-void ReplicaHost::Driver::on_progress() {
+void ReplicaHost::TurnRunner::on_progress() {
   std::vector<PeerMessage> none;
   on_messages(none);
 }
 
 /// A thread calls this after it has queued requests with gather(). That thread runs the turn,
 /// unless another thread is running one.
-void ReplicaHost::Driver::begin() {
+void ReplicaHost::TurnRunner::begin() {
   if (!home_.is_this()) [[unlikely]] {
     return;  // in a forked child, a turn would use the parent process's journal and connections
   }
@@ -156,9 +156,9 @@ void ReplicaHost::Driver::begin() {
   }
 }
 
-void ReplicaHost::Driver::run_borrowed_turns() {
+void ReplicaHost::TurnRunner::run_borrowed_turns() {
   for (int turns = 1;; ++turns) {
-    turn(HostCore::Pace::quick);
+    turn(MainLoop::Pace::quick);
     const bool may_continue =
         turns < borrowed_turns_max && borrows_threads_.load(std::memory_order_relaxed);
     if (!inbox_.end_work(due(), may_continue ? &input_ : nullptr)) {
@@ -167,17 +167,17 @@ void ReplicaHost::Driver::run_borrowed_turns() {
   }
 }
 
-/// Wraps HostCore::turn() with the parts that only a real server has: request IDs, the transport
+/// Wraps MainLoop::turn() with the parts that only a real server has: request IDs, the transport
 /// and metrics.
-void ReplicaHost::Driver::turn(HostCore::Pace pace) {
+void ReplicaHost::TurnRunner::turn(MainLoop::Pace pace) {
   const Instant began = run_now();
   const WorkMeter::Turn metered{busy_monitor_.meter(), began};
   // Only the host's own thread (Pace::any) may stop a role. Any other thread that runs a turn might
   // belong to that very role, and a thread can't wait for its own end.
-  if (pace == HostCore::Pace::any && !input_.stopping) {
+  if (pace == MainLoop::Pace::any && !input_.stopping) {
     roles_.inject_failures(*core_);
   }
-  if (pace == HostCore::Pace::any && roles_.has_requests()) {
+  if (pace == MainLoop::Pace::any && roles_.has_requests()) {
     serve_role_requests();
   }
   metrics_.begin_turn(input_);
@@ -198,23 +198,24 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   metrics_.end_turn(now);
 }
 
-Instant ReplicaHost::Driver::due() const {
+Instant ReplicaHost::TurnRunner::due() const {
   const Instant failure = core_->stopping() ? never : roles_.failures_due();
   return is_done() || roles_.has_requests() ? Instant{}
                                             : std::min({core_->due(), failure, metrics_.due()});
 }
 
 /// True if the host may stop now. After a disk failure, the host does not wait for open requests.
-bool ReplicaHost::Driver::is_done() const {
+bool ReplicaHost::TurnRunner::is_done() const {
   const auto only_probes_wait = [this] {
     return core_->requests_open() <= probes_open_ && core_->batches_withheld() == 0;
   };
   return core_->drained() || (core_->stopping() && (has_failed_ || only_probes_wait()));
 }
 
-// --- the HostDriver interface --------------------------------------------------------------------
+// --- the LoopEnvironment interface
+// --------------------------------------------------------------------
 
-void ReplicaHost::Driver::send(std::vector<Send>& sends) {
+void ReplicaHost::TurnRunner::send(std::vector<Send>& sends) {
   metrics_.on_sends(sends, next_msg_);
   next_msg_ += sends.size();
   std::ranges::move(sends, std::back_inserter(outgoing_));
@@ -223,18 +224,18 @@ void ReplicaHost::Driver::send(std::vector<Send>& sends) {
 
 /// Passes the turn's messages to the transport together. So all messages for one peer share a
 /// socket write, whether they waited for the disk or not.
-void ReplicaHost::Driver::flush_sends() {
+void ReplicaHost::TurnRunner::flush_sends() {
   if (!outgoing_.empty()) {
     transport_.send(outgoing_, (next_msg_ - outgoing_.size()) | metrics_.take_message_mark());
   }
 }
 
-void ReplicaHost::Driver::answer(RequestId id, const Reply& reply, const Done& done) {
+void ReplicaHost::TurnRunner::answer(RequestId id, const Reply& reply, const Done& done) {
   metrics_.on_answer(id, reply);
   call(done, reply);
 }
 
-void ReplicaHost::Driver::meet(const MemberList& members) {
+void ReplicaHost::TurnRunner::meet(const MemberList& members) {
   flush_sends();  // send now, because some messages may be for a member that the new list removes
   published_.set_members(members);
   transport_.meet(members);
@@ -243,7 +244,7 @@ void ReplicaHost::Driver::meet(const MemberList& members) {
   }
 }
 
-Outage ReplicaHost::Driver::outage() {
+Outage ReplicaHost::TurnRunner::outage() {
   Outage outage;
   if (options_.outage) {
     call_hook([&] { outage = options_.outage(published_.members_for_worker()); });
@@ -251,7 +252,7 @@ Outage ReplicaHost::Driver::outage() {
   return outage;
 }
 
-Stamp ReplicaHost::Driver::stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) {
+Stamp ReplicaHost::TurnRunner::stamp(FeatureLevel level, std::optional<std::uint64_t> store_ms) {
   std::optional<Stamp> stamp;
   if (options_.stamp) {
     call_hook([&] { stamp = options_.stamp(level, store_ms); });
@@ -260,7 +261,7 @@ Stamp ReplicaHost::Driver::stamp(FeatureLevel level, std::optional<std::uint64_t
 }
 
 /// Any thread may call this.
-void ReplicaHost::Driver::fail(const std::string& why) {
+void ReplicaHost::TurnRunner::fail(const std::string& why) {
   run_callback(
       *this, [&] { options_.fatal ? options_.fatal(why) : warn_program(why); }, warn_program);
   has_failed_ = true;
@@ -270,7 +271,7 @@ void ReplicaHost::Driver::fail(const std::string& why) {
 // --- after a turn --------------------------------------------------------------------------------
 
 /// Copies the state that other threads read.
-void ReplicaHost::Driver::publish_state(Instant now) {
+void ReplicaHost::TurnRunner::publish_state(Instant now) {
   ReplicaCounts& counts = metrics_.counts();
   counts.requests_open.set(core_->requests_open());
   counts.requests_waiting.set(core_->requests_waiting());
@@ -297,7 +298,7 @@ void ReplicaHost::Driver::publish_state(Instant now) {
   refresh_gauges_and_members(now);
 }
 
-void ReplicaHost::Driver::refresh_gauges_and_members(Instant now) {
+void ReplicaHost::TurnRunner::refresh_gauges_and_members(Instant now) {
   const bool is_due = now >= refresh_due_;
   for (std::size_t i = 0; i < options_.gauges.size(); ++i) {
     if (const ReplicaGauge& gauge = options_.gauges[i]; is_due || gauge.always_fresh) {

@@ -1,4 +1,4 @@
-#include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/replica/raft_store.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 #include "common/kv/command_group.h"
 #include "common/replica/links/link_monitor.h"
 #include "common/replica/members/contradiction.h"
-#include "common/replica/members/introduction.h"
+#include "common/replica/members/handshake.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/text/line.h"
 #include "phase5_raft/requests/log_command.h"
@@ -37,8 +37,8 @@ DiskIdentity::Options identity_options(const RaftReplicaOptions& options) {
 
 }  // namespace
 
-RaftNode::RaftNode(NodeId self, const std::vector<NodeId>& members,
-                   const RaftReplicaOptions& options)
+RaftStore::RaftStore(NodeId self, const std::vector<NodeId>& members,
+                     const RaftReplicaOptions& options)
     : self_(self),
       options_(options),
       raft_(self, voters_only(members), options, this),
@@ -50,11 +50,11 @@ RaftNode::RaftNode(NodeId self, const std::vector<NodeId>& members,
 
 // --- the start -----------------------------------------------------------------------------------
 
-void RaftNode::restore(ByteView chunk) {
+void RaftStore::restore(ByteView chunk) {
   if (diverged_) {
     return;
   }
-  identity_.see_data();
+  identity_.set_has_data();
   check(!chunk.empty());
   const char tag = chunk.front();
   chunk.remove_prefix(1);
@@ -76,11 +76,11 @@ void RaftNode::restore(ByteView chunk) {
   }
 }
 
-void RaftNode::recover(ByteView record) {
+void RaftStore::recover(ByteView record) {
   if (diverged_) {
     return;
   }
-  identity_.see_data();
+  identity_.set_has_data();
   const std::optional<Record> decoded = decode_record(record);
   check(decoded.has_value());
   if (const auto* const disk_record = std::get_if<DiskRecord>(&*decoded)) {
@@ -99,10 +99,10 @@ void RaftNode::recover(ByteView record) {
   Effects none;
   apply_committed(none);
   check(none.empty());
-  raft_.trim_log(log_bytes_worth_keeping(), options_.image_log_bytes_max);
+  raft_.trim_log(log_bytes_worth_keeping(), options_.transfer_log_bytes_max);
 }
 
-void RaftNode::start(Instant now, Effects& out) {
+void RaftStore::start(Instant now, Effects& out) {
   if (diverged_ || halts_at(raft_.membership())) {
     return;  // the last entries may be committed by now
   }
@@ -117,7 +117,7 @@ void RaftNode::start(Instant now, Effects& out) {
   start_disk(now, out);
 }
 
-bool RaftNode::begin_snapshot() {
+bool RaftStore::begin_snapshot() {
   const RaftLog& log = raft_.log();
   if (diverged_) {
     return false;
@@ -144,13 +144,13 @@ bool RaftNode::begin_snapshot() {
   }
   for (Index next = applied_ + 1; next <= log.last();) {
     Bytes chunk(1, entries_tag);
-    next = log.copy_to(chunk, next, snapshot_piece_bytes_max) + 1;
+    next = log.copy_to(chunk, next, snapshot_chunk_bytes_max) + 1;
     snapshot_front_.push_back(std::move(chunk));
   }
   return true;
 }
 
-Bytes RaftNode::next_snapshot_piece() {
+Bytes RaftStore::next_snapshot_piece() {
   check(snapshot_open_);
   if (!snapshot_front_.empty()) {
     Bytes chunk = std::move(snapshot_front_.front());
@@ -167,7 +167,7 @@ Bytes RaftNode::next_snapshot_piece() {
   return chunk;
 }
 
-Footprint RaftNode::footprint() const {
+Footprint RaftStore::footprint() const {
   return {.state_bytes = machine_->snapshot_bytes(),
           .unapplied_bytes = raft_.log().bytes_behind(applied_),
           .waiting_bytes = forwarded_.bytes(),
@@ -176,7 +176,7 @@ Footprint RaftNode::footprint() const {
 }
 
 /// It repeats the term and the vote. A halted node may not have read the latest ones.
-Bytes RaftNode::neutral_record() const {
+Bytes RaftStore::neutral_record() const {
   return diverged_ ? Bytes{} : encode_record(raft_.saved().hard);
 }
 
@@ -184,19 +184,19 @@ Bytes RaftNode::neutral_record() const {
 
 /// The snapshot covers entry 1, so a follower that begins empty gets the snapshot and not only the
 /// log.
-void RaftNode::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+void RaftStore::write_first_snapshot(const RestoredState& state, const OnChunk& on_chunk) {
   Raft::Saved saved{.hard = {.term = Term{1}, .voted_for = {}},
                     .applied = Index{1},
                     .applied_term = Term{1},
                     .membership = voters_only(state.founders)};
   saved.membership.feature_level = state.feature_level;
-  on_piece(head_tag + wire::encode(saved));
+  on_chunk(head_tag + wire::encode(saved));
   StateMachine::write_first_snapshot(
-      state, [&](ByteView chunk) { on_piece(Bytes(1, machine_tag).append(chunk)); });
+      state, [&](ByteView chunk) { on_chunk(Bytes(1, machine_tag).append(chunk)); });
 }
 
 /// These entries would be committed if this replica were elected.
-std::size_t RaftNode::apply_undecided() {
+std::size_t RaftStore::apply_undecided() {
   const Index before = applied_;
   if (!diverged_ && !halts_at(raft_.membership())) {
     for (Effects none; applied_ < raft_.log().last();) {
@@ -209,19 +209,19 @@ std::size_t RaftNode::apply_undecided() {
 
 // --- snapshots for peers -------------------------------------------------------------------------
 
-void RaftNode::begin_sending() {
+void RaftStore::begin_sending() {
   machine_->begin_snapshot(sent_snapshot);
 }
 
-Bytes RaftNode::next_chunk() {
+Bytes RaftStore::next_chunk() {
   return machine_->next_snapshot_piece(sent_snapshot);
 }
 
-void RaftNode::end_sending() {
+void RaftStore::end_sending() {
   machine_->end_snapshot(sent_snapshot);
 }
 
-StateSnapshots::Taken RaftNode::take_chunk(ByteView chunk, bool first) {
+StateSnapshots::Taken RaftStore::take_chunk(ByteView chunk, bool first) {
   if (first) {
     incoming_ = std::make_unique<StateMachine>(options_.sessions);
   }
@@ -238,7 +238,7 @@ StateSnapshots::Taken RaftNode::take_chunk(ByteView chunk, bool first) {
   return Taken::damaged;
 }
 
-void RaftNode::install(Index last) {
+void RaftStore::install(Index last) {
   check(incoming_ != nullptr && !raft_.sending_snapshot() && last > applied_);
   if (snapshot_open_ && !replaced_) {
     replaced_ = std::move(machine_);
@@ -255,13 +255,13 @@ void RaftNode::install(Index last) {
 
 // --- steps ---------------------------------------------------------------------------------------
 
-void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out) {
+void RaftStore::receive(Instant now, NodeId from, ByteView message, Effects& out) {
   now_ = now;
   if (diverged_) {
     return;
   }
-  if (const auto introduction = wire::introduction_in(message)) {
-    on_introduction(now, from, *introduction, out);
+  if (const auto handshake = wire::handshake_in(message)) {
+    on_handshake(now, from, *handshake, out);
     return after_step(now, out);
   }
   if (!takes_part()) {
@@ -281,7 +281,7 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
   }
   if (std::holds_alternative<RequestVote>(*decoded) && raft_.leads() &&
       !raft_.membership().includes(from)) {
-    return identity_.introduce_to(from, out);  // The sender has missed its own removal.
+    return identity_.send_handshake_to(from, out);  // The sender has missed its own removal.
   }
   std::visit(
       [&](const auto& each) {
@@ -307,12 +307,12 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
   after_step(now, out);
 }
 
-void RaftNode::request(Instant now, RequestId id, const Command& command, Effects& out) {
+void RaftStore::request(Instant now, RequestId id, const Command& command, Effects& out) {
   now_ = now;
   if (diverged_) {
     return refuse_as_diverged(id, out);
   }
-  if (identity_.standing() == DiskStanding::waiting) {
+  if (identity_.state() == DiskMemberState::waiting) {
     return answer(id, Status::unavailable, "this replica's disk is no member's: see its log", out);
   }
   if (command.verb == Verb::ping) {
@@ -325,20 +325,20 @@ void RaftNode::request(Instant now, RequestId id, const Command& command, Effect
     return answer(id, Status::unavailable, why, out);
   }
   if (!changes_something(command.verb)) {
-    reads_.ask(id, command, now + options_.request_patience);
+    reads_.ask(id, command, now + options_.request_timeout);
   } else if (raft_.may_propose() && !forwarded_.would_overtake(command)) {
     payload_.clear();
     append_stamp(payload_, stamper_.stamp(now, machine_->time()));
     append_command(payload_, command);
     propose(now, command,
-            {Index{}, raft_.term(), now + options_.request_patience, NodeId{}, id.value}, out);
+            {Index{}, raft_.term(), now + options_.request_timeout, NodeId{}, id.value}, out);
   } else {
-    forwarded_.hold(id, command, now + options_.request_patience);
+    forwarded_.hold(id, command, now + options_.request_timeout);
   }
   want_flush(now);
 }
 
-void RaftNode::tick(Instant now, Effects& out) {
+void RaftStore::tick(Instant now, Effects& out) {
   now_ = now;
   if (diverged_) {
     return;
@@ -359,7 +359,7 @@ void RaftNode::tick(Instant now, Effects& out) {
   flush_replies(out);
 }
 
-Instant RaftNode::wake_at() const {
+Instant RaftStore::wake_at() const {
   if (diverged_) {
     return never;
   }
@@ -369,7 +369,7 @@ Instant RaftNode::wake_at() const {
                          reads_.wake_at(now_), changes_.wake_at()});
 }
 
-void RaftNode::want_flush(Instant now) {
+void RaftStore::want_flush(Instant now) {
   flush_ = true;
   reads_.want_flush();
   if (sweep_at_ == never) {
@@ -379,7 +379,7 @@ void RaftNode::want_flush(Instant now) {
 
 /// Handles what a step of Raft may have changed: the leader, the log, what is committed, and what
 /// is confirmed.
-void RaftNode::after_step(Instant now, Effects& out) {
+void RaftStore::after_step(Instant now, Effects& out) {
   if (halts_at(raft_.membership())) {
     return;
   }
@@ -392,7 +392,7 @@ void RaftNode::after_step(Instant now, Effects& out) {
     collect_truncated();
   }
   if (applied_ < raft_.commit()) {
-    identity_.see_write(now);
+    identity_.on_write(now);
   }
   apply_committed(out);
   if (diverged_) {
@@ -413,7 +413,7 @@ void RaftNode::after_step(Instant now, Effects& out) {
   update_members(now, out);
 }
 
-void RaftNode::on_new_leader(Instant now) {
+void RaftStore::on_new_leader(Instant now) {
   if (raft_.leads()) {
     led_term_ = raft_.term();
     seen_boots_.clear();
@@ -428,12 +428,12 @@ void RaftNode::on_new_leader(Instant now) {
 
 // --- time ----------------------------------------------------------------------------------------
 
-bool RaftNode::anything_waits() const {
+bool RaftStore::anything_waits() const {
   return !waiting_.empty() || !truncated_.empty() || !forwarded_.empty() || reads_.waiting() > 0;
 }
 
 /// Repeats lost queries and ends late requests. It runs a few times a second while a request waits.
-void RaftNode::sweep(Instant now, Effects& out) {
+void RaftStore::sweep(Instant now, Effects& out) {
   expire_writes(now, out);
   if (reads_.sweep(now, out)) {
     want_flush(now);
@@ -441,11 +441,11 @@ void RaftNode::sweep(Instant now, Effects& out) {
   sweep_at_ = anything_waits() ? now + options_.ask_again_after / 2 : never;
 }
 
-void RaftNode::answer(RequestId id, Status status, const char* why, Effects& out) {
+void RaftStore::answer(RequestId id, Status status, const char* why, Effects& out) {
   out.answers.push_back({id, {.status = status, .value = {}, .why = why}});
 }
 
-void RaftNode::refuse_as_diverged(RequestId id, Effects& out) {
+void RaftStore::refuse_as_diverged(RequestId id, Effects& out) {
   const std::string why = identity_.has_too_new_data()
                               ? why_too_old(identity_.feature_level(), options_.feature_level_max)
                           : raft_.is_contradicted()
@@ -454,7 +454,8 @@ void RaftNode::refuse_as_diverged(RequestId id, Effects& out) {
   answer(id, Status::unavailable, why.c_str(), out);
 }
 
-void RaftNode::change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) {
+void RaftStore::change_members(Instant now, RequestId id, const MemberChange& change,
+                               Effects& out) {
   now_ = now;
   if (diverged_) {
     return refuse_as_diverged(id, out);
@@ -464,13 +465,13 @@ void RaftNode::change_members(Instant now, RequestId id, const MemberChange& cha
 
 // --- divergence ----------------------------------------------------------------------------------
 
-void RaftNode::see_verdict(DataVerdict verdict) {
+void RaftStore::on_verdict(DataVerdict verdict) {
   verdict_ = verdict;
   diverged_ = diverged_ || verdict == DataVerdict::damaged;
   raft_.withhold_snapshots(!may_give_snapshots(verdict));
 }
 
-void RaftNode::sample() {
+void RaftStore::sample() {
   digests_.add({applied_.value, machine_->checksum()});
   if (applied_.value % options_.sample_every == 0) {
     samples_.push_back({applied_, machine_->checksum()});
@@ -483,7 +484,7 @@ void RaftNode::sample() {
 
 /// Compares the leader's checksum after that entry with ours. The logs are equal, so the states
 /// must be too. From feature level 3 on, the host asks the majority instead.
-void RaftNode::compare(const Sample& said, Effects& out) {
+void RaftStore::compare(const Sample& said, Effects& out) {
   if (verdict_ || said.index == compared_) {
     return;
   }
@@ -509,7 +510,7 @@ void RaftNode::compare(const Sample& said, Effects& out) {
 }
 
 /// Logs a line for each command of the entry.
-void RaftNode::note_op(const char* event, Index index, const Command& command, Effects& out) const {
+void RaftStore::log_op(const char* event, Index index, const Command& command, Effects& out) const {
   const bool is_applied = index == applied_;
   std::size_t number = 0;
   for_each_command(command, [&](const Command& each) {
@@ -532,7 +533,7 @@ void RaftNode::note_op(const char* event, Index index, const Command& command, E
   });
 }
 
-void RaftNode::check_invariants() const {
+void RaftStore::check_invariants() const {
   raft_.check_invariants();
   check(applied_ <= raft_.commit());
   check(diverged_ || applied_ == raft_.commit());

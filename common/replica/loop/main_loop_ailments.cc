@@ -1,14 +1,14 @@
-// The parts of HostCore that handle long turns, slow disks and a lack of disk space.
+// The parts of MainLoop that handle long turns, slow disks and a lack of disk space.
 #include <algorithm>
 #include <utility>
 
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
 
-Ailments HostCore::ailments() const {
+Ailments MainLoop::ailments() const {
   return {.why_distrusted = std::optional<std::string>{auditor_.refusal()},
           .usual_sync = slow_disks_.usual_sync(),
           .disk_delay = slow_disks_.delay(),
@@ -16,7 +16,7 @@ Ailments HostCore::ailments() const {
           .volume = volume_need()};
 }
 
-VolumeNeed HostCore::volume_need() const {
+VolumeNeed MainLoop::volume_need() const {
   VolumeNeed need = keeper_ ? keeper_->need() : VolumeNeed{};
   need.declared_bytes = options_.declared_disk_bytes;
   // The keeper counts the replica's files as space that it has, but they may exceed a new quota.
@@ -29,7 +29,7 @@ VolumeNeed HostCore::volume_need() const {
 /// Handles a peer's message that is meant for the host itself: digests, a disk delay or subscriber
 /// counts. Returns false for a message that is meant for the Replica. The host's messages need no
 /// disk, so they are handled even while the input is paused.
-bool HostCore::take_host_message(const PeerMessage& message) {
+bool MainLoop::take_host_message(const PeerMessage& message) {
   if (members_ == nullptr || !message.bytes.starts_with(wire::link_signal_tag)) {
     return false;
   }
@@ -53,14 +53,14 @@ bool HostCore::take_host_message(const PeerMessage& message) {
 
 /// Tells the Replica that the host was busy with a long turn, and read no messages meanwhile. The
 /// Replica must learn this before its next tick, or it would take its peers for dead.
-void HostCore::deliver_busy_signals() {
+void MainLoop::deliver_busy_signals() {
   if (!busy_signals_.are_due() || input_paused()) {
     return;
   }
   const std::uint64_t durable = journal_.durable_records();
   for (const PeerMessage& signal : busy_signals_.take(durable, durable < journal_.next_record())) {
     replica_.receive(now_, signal.from, signal.bytes, effects_);
-    driver_.see_call();
+    driver_.on_call();
   }
 }
 
@@ -68,7 +68,7 @@ void HostCore::deliver_busy_signals() {
 /// hung. Creating a journal segment takes several syncs, and no record becomes durable meanwhile.
 /// So a signal follows each of those syncs. Signals also go out while records wait for a snapshot
 /// to free space, until the disk counts as full.
-void HostCore::signal_new_segment() {
+void MainLoop::signal_new_segment() {
   if (withheld_.empty() || !options_.link_signals || is_held_up()) {
     return;
   }
@@ -81,7 +81,7 @@ void HostCore::signal_new_segment() {
   own_messages_.push_back(signal);
 }
 
-void HostCore::watch_syncs() {
+void MainLoop::watch_syncs() {
   if (options_.watches_syncs && options_.link_signals && members_ != nullptr) {
     const std::uint64_t durable = journal_.durable_records();
     slow_disks_.look(now_, durable + journal_.segment_syncs(),
@@ -104,7 +104,7 @@ void HostCore::watch_syncs() {
 /// Manages the disk space and advances the snapshot. A replica whose data is disputed or damaged
 /// does neither: it keeps all its files, because the older ones may still hold the data from before
 /// the damage. A snapshot that has already begun stays unfinished meanwhile.
-void HostCore::keep_disk() {
+void MainLoop::keep_disk() {
   if (auditor_.distrusts_data()) {
     return keeper_ ? keeper_->suspend() : void();
   }
@@ -120,7 +120,7 @@ void HostCore::keep_disk() {
   snapshots_.advance(now_, may_begin_snapshot());
 }
 
-Instant HostCore::disk_work_due() const {
+Instant MainLoop::disk_work_due() const {
   if (auditor_.distrusts_data()) {
     return never;
   }

@@ -1,6 +1,6 @@
 // The main loop. A turn delivers the input to the Replica, and then applies the Replica's effects.
 // apply_effects() and release_durable() enforce the rule "persist before you send".
-#include "common/replica/loop/host_core.h"
+#include "common/replica/loop/main_loop.h"
 
 #include <algorithm>
 #include <functional>
@@ -20,27 +20,27 @@ Members* changeable_members_of(Replica& replica) {
   return members != nullptr && members->may_change() ? members : nullptr;
 }
 
-void log_dropped(HostDriver& driver, std::uint64_t messages, const char* why) {
+void log_dropped(LoopEnvironment& driver, std::uint64_t messages, const char* why) {
   if (messages > 0) {
-    driver.note(Level::warn, wire::LogFields{}
-                                 .add("event", "dropped_messages")
-                                 .add("count", messages)
-                                 .add("why", why)
-                                 .text());
+    driver.log_event(Level::warn, wire::LogFields{}
+                                      .add("event", "dropped_messages")
+                                      .add("count", messages)
+                                      .add("why", why)
+                                      .text());
   }
 }
 
 }  // namespace
 
-HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
-                   HostDriver& driver, const Options& options)
+MainLoop::MainLoop(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
+                   LoopEnvironment& driver, const Options& options)
     : replica_(replica),
       journal_(journal),
       driver_(driver),
       options_(options),
       members_(changeable_members_of(replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
-      open_(driver, options.request_timeout, options.window_bytes_least,
+      open_(driver, options.request_timeout, options.window_bytes_min,
             [this](RequestId id, Command&& command) {
               waiting_.resubmit(id, std::move(command), now_);
             }),
@@ -62,16 +62,16 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
   }
 }
 
-void HostCore::start() {
+void MainLoop::start() {
   now_ = driver_.now();
   waiting_.start_until(now_ + options_.outage_known_after);
   replica_.start(now_, effects_);
-  driver_.see_call();
+  driver_.on_call();
   report_members();
   auditor_.advance(now_, effects_);
 }
 
-InputUsed HostCore::turn(TurnInput& input, Pace pace) {
+InputUsed MainLoop::turn(TurnInput& input, Pace pace) {
   now_ = driver_.now();
   open_.window().advance(now_, replica_.syncs_per_write() * slow_disks_.delay());
   std::size_t message_bytes = take_input(input);
@@ -111,7 +111,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
 }
 
 /// If a turn reached its limits and left input behind, the next turn is due at once.
-Instant HostCore::due() const {
+Instant MainLoop::due() const {
   const bool has_messages = !own_messages_.empty() || !messages_.empty() || busy_signals_.are_due();
   if ((has_messages && !input_paused()) || may_restart_role() || drained()) {
     return now_;
@@ -124,14 +124,14 @@ Instant HostCore::due() const {
                    awaits_outage ? now_ + options_.outage_ask_again : never});
 }
 
-bool HostCore::drained() const {
+bool MainLoop::drained() const {
   return stopping() && ((open_.empty() && withheld_.empty()) || now_ >= stop_by_);
 }
 
 // --- input ---------------------------------------------------------------------------------------
 
 /// Queues the turn's input. Returns the bytes of the messages that the host handled itself.
-std::size_t HostCore::take_input(TurnInput& input) {
+std::size_t MainLoop::take_input(TurnInput& input) {
   if (input.stopping && !stopping()) {
     stop_by_ = now_ + options_.drain_timeout;
   }
@@ -147,7 +147,7 @@ std::size_t HostCore::take_input(TurnInput& input) {
   for (PeerMessage& message : input.messages) {
     busy_signals_.on_message(message);
     if (take_host_message(message)) {
-      driver_.see_message(message);
+      driver_.on_message(message);
       used_bytes += message.bytes.size();
     } else {
       messages_.push_back(std::move(message));
@@ -164,22 +164,22 @@ std::size_t HostCore::take_input(TurnInput& input) {
 
 /// Delivers the waiting messages. Returns the bytes of the peers' messages that were delivered or
 /// dropped.
-std::size_t HostCore::deliver_messages() {
+std::size_t MainLoop::deliver_messages() {
   if (input_paused()) {
     return 0;
   }
   for (; !own_messages_.empty(); own_messages_.pop_front()) {
     replica_.receive(now_, options_.self, own_messages_.front(), effects_);
-    driver_.see_call();
+    driver_.on_call();
   }
   std::uint64_t dropped = 0;
   std::size_t used_bytes = 0;
   for (std::size_t bytes = 0; !messages_.empty() && bytes < options_.turn_bytes_max;) {
     const PeerMessage& message = messages_.front();
     if (!keeper_ || keeper_->admit(now_, message.bytes)) {
-      driver_.see_message(message);
+      driver_.on_message(message);
       replica_.receive(now_, message.from, message.bytes, effects_);
-      driver_.see_call();
+      driver_.on_call();
     } else {
       ++dropped;
     }
@@ -195,10 +195,9 @@ std::size_t HostCore::deliver_messages() {
 
 /// Ends the startup phase, in which writes wait, as soon as the host knows whether it can serve
 /// them. A replica that is not a member need not wait: its protocol refuses writes.
-void HostCore::end_start() {
+void MainLoop::end_start() {
   const auto is_no_member = [this] {
-    return members_ != nullptr &&
-           members_->members().introduction.standing == DiskStanding::waiting;
+    return members_ != nullptr && members_->members().handshake.state == DiskMemberState::waiting;
   };
   if (waiting_.is_starting(now_) &&
       (!driver_.may_be_in_outage() || stopping() || is_no_member() || driver_.outage().why)) {
@@ -206,7 +205,7 @@ void HostCore::end_start() {
   }
 }
 
-HostFacts HostCore::facts() const {
+HostFacts MainLoop::facts() const {
   return {.is_paused = input_paused() || auditor_.holds_requests(),
           .is_starting = waiting_.is_starting(now_) && driver_.may_be_in_outage(),
           .awaits_founders = members_ != nullptr && members_->awaits_feature_level(),
@@ -217,7 +216,7 @@ HostFacts HostCore::facts() const {
 }
 
 /// Delivers or refuses the requests that need not wait. requests/admission.cc has the rules.
-void HostCore::serve_requests() {
+void MainLoop::serve_requests() {
   if (waiting_.empty()) {
     return;
   }
@@ -245,15 +244,15 @@ void HostCore::serve_requests() {
   waiting_.serve(now_, host, std::ref(on_leave));  // std::ref keeps std::function from allocating
 }
 
-void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
+void MainLoop::deliver_request(WaitingRequest& request, const Stamp& stamp) {
   open_.mark_delivered(request, now_);
   if (stamp.now_ms != 0) {
     request.command.stamp = stamp;
   }
   if (is_group(request.command.verb)) {
-    driver_.see_group(request.command, open_.requesters_of(request.id));
+    driver_.on_group(request.command, open_.requesters_of(request.id));
   } else {
-    driver_.see_request(request);
+    driver_.on_request(request);
   }
   if (request.change) {
     // If the members are fixed, the driver has already refused any request to change them.
@@ -266,10 +265,10 @@ void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
     replica_.request(now_, request.id, request.command, effects_);
     open_.keep_for_resubmission(request.id, std::move(request.command));
   }
-  driver_.see_call();
+  driver_.on_call();
 }
 
-void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason reason) {
+void MainLoop::refuse_request(const WaitingRequest& request, Admission::Reason reason) {
   const auto refuse = [&](std::string why) {
     open_.answer(request.id, {.status = Status::unavailable, .why = std::move(why)});
   };
@@ -296,16 +295,16 @@ void HostCore::refuse_request(const WaitingRequest& request, Admission::Reason r
   }
 }
 
-void HostCore::tick_if_due() {
+void MainLoop::tick_if_due() {
   now_ = driver_.now();
   deliver_busy_signals();
   deliver_tick();
 }
 
-void HostCore::deliver_tick() {
+void MainLoop::deliver_tick() {
   if (!input_paused() && now_ >= replica_.wake_at()) {
     replica_.tick(now_, effects_);
-    driver_.see_call();
+    driver_.on_call();
   }
 }
 
@@ -313,13 +312,13 @@ void HostCore::deliver_tick() {
 
 /// Appends this turn's records to the journal, and sends the effects that need no sync. The other
 /// effects wait for release_durable().
-void HostCore::apply_effects() {
+void MainLoop::apply_effects() {
   report_members();
   for (const LogEvent& note : effects_.notes) {
-    driver_.note(note.level, note.fields);
+    driver_.log_event(note.level, note.fields);
   }
   waiting_.take_reservations(effects_.changes, now_);
-  driver_.see_effects(effects_);
+  driver_.on_effects(effects_);
   for (const Bytes& record : effects_.records) {
     snapshots_.count_record(record);
   }
@@ -361,7 +360,7 @@ void HostCore::apply_effects() {
 }
 
 /// Reports a new member list to the driver, before any message goes to a new member.
-void HostCore::report_members() {
+void MainLoop::report_members() {
   if (members_ != nullptr && reported_members_version_ != members_->members_version()) {
     reported_members_version_ = members_->members_version();
     const MemberList list = members_->members();
@@ -376,7 +375,7 @@ void HostCore::report_members() {
 /// A follower learns of a commit with the leader's next message. That would delay the notifications
 /// of clients that watch keys at this follower. So while such clients exist, the follower asks the
 /// leader to announce each commit at once.
-void HostCore::announce_watchers() {
+void MainLoop::announce_watchers() {
   if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
     return;
   }
@@ -384,7 +383,7 @@ void HostCore::announce_watchers() {
   send_to_peers(wire::encode_link_signal({.event = wire::LinkEvent::watched}));
 }
 
-void HostCore::send_to_peers(const Bytes& signal) {
+void MainLoop::send_to_peers(const Bytes& signal) {
   const MemberList list = members_ != nullptr ? members_->members() : MemberList{};
   for (const Member& member : list.members) {
     if (member.node != options_.self) {
@@ -395,7 +394,7 @@ void HostCore::send_to_peers(const Bytes& signal) {
 
 /// Sends the peers this replica's numbers of pub/sub subscribers. These messages go straight to the
 /// driver, and the Replica never sees them.
-void HostCore::exchange_subscribers() {
+void MainLoop::exchange_subscribers() {
   if (!subscribers_) {
     return;
   }
@@ -404,7 +403,7 @@ void HostCore::exchange_subscribers() {
   send_messages(sends);
 }
 
-void HostCore::release_durable() {
+void MainLoop::release_durable() {
   if (withheld_.empty()) {
     return;
   }
@@ -421,7 +420,7 @@ void HostCore::release_durable() {
 
 /// Publishes the changed keys to watchers first, and then sends the answers. So when a client gets
 /// the answer to its write, a watch can already see that write.
-void HostCore::release_answers(std::vector<ChangeBatch>& changes,
+void MainLoop::release_answers(std::vector<ChangeBatch>& changes,
                                const std::vector<Answer>& answers) {
   if (!changes.empty()) {
     driver_.publish(changes);
@@ -432,7 +431,7 @@ void HostCore::release_answers(std::vector<ChangeBatch>& changes,
 }
 
 /// Sends messages to peers. A message to this replica is queued for the next turn.
-void HostCore::send_messages(std::vector<Send>& sends) {
+void MainLoop::send_messages(std::vector<Send>& sends) {
   std::erase_if(sends, [this](Send& send) {
     const bool own = send.to == options_.self;
     if (own) {
@@ -446,10 +445,11 @@ void HostCore::send_messages(std::vector<Send>& sends) {
 }
 
 /// Logs a long wait. `quintet trace` uses these lines to explain slow operations.
-void HostCore::log_if_slow(std::string_view event, Instant since) {
+void MainLoop::log_if_slow(std::string_view event, Instant since) {
   const Duration took = driver_.now() - since;
-  if (took >= slow_wait_least) {
-    driver_.note(Level::info, wire::LogFields{}.add("event", event).add("us", took.count()).text());
+  if (took >= slow_wait_min) {
+    driver_.log_event(Level::info,
+                      wire::LogFields{}.add("event", event).add("us", took.count()).text());
   }
 }
 

@@ -1,4 +1,4 @@
-// The environment of a HostCore: a clock, a log, and connections to peers and clients. ReplicaHost
+// The environment of a MainLoop: a clock, a log, and connections to peers and clients. ReplicaHost
 // provides the real ones, and sim::Node the simulated ones.
 #pragma once
 
@@ -60,14 +60,14 @@ enum class SnapshotEvent : std::uint8_t {
   damaged,  // a recovery skipped a damaged snapshot
 };
 
-/// HostCore calls the driver only from inside HostCore's own functions. During such a call, the
-/// driver must not call back into HostCore.
-class HostDriver {
+/// MainLoop calls the driver only from inside MainLoop's own functions. During such a call, the
+/// driver must not call back into MainLoop.
+class LoopEnvironment {
  public:
-  HostDriver() = default;
-  HostDriver(const HostDriver&) = delete;
-  HostDriver& operator=(const HostDriver&) = delete;
-  virtual ~HostDriver() = default;
+  LoopEnvironment() = default;
+  LoopEnvironment(const LoopEnvironment&) = delete;
+  LoopEnvironment& operator=(const LoopEnvironment&) = delete;
+  virtual ~LoopEnvironment() = default;
 
   virtual Instant now() const = 0;
   /// Returns the stamp (the cluster's time and memory limit) that the host adds to this turn's
@@ -77,7 +77,7 @@ class HostDriver {
     return {};
   }
   /// Logs a line. `fields` are in logfmt.
-  virtual void note(Level level, std::string_view fields) = 0;
+  virtual void log_event(Level level, std::string_view fields) = 0;
   /// Sends messages to peers, without a guarantee that they arrive. The driver may move them out of
   /// `sends`.
   virtual void send(std::vector<Send>& sends) = 0;
@@ -102,15 +102,15 @@ class HostDriver {
 
   /// The core calls each of the next four functions just before it delivers the argument to the
   /// Replica.
-  virtual void see_recovered(ByteView /*record*/) {}
-  virtual void see_message(const PeerMessage& /*message*/) {}
-  virtual void see_request(const WaitingRequest& /*request*/) {}
-  virtual void see_group(const Command& /*group*/, std::span<const Requester> /*requesters*/) {}
+  virtual void on_recovered(ByteView /*record*/) {}
+  virtual void on_message(const PeerMessage& /*message*/) {}
+  virtual void on_request(const WaitingRequest& /*request*/) {}
+  virtual void on_group(const Command& /*group*/, std::span<const Requester> /*requesters*/) {}
   /// The core calls this after each call into the running Replica has returned.
-  virtual void see_call() {}
+  virtual void on_call() {}
   /// Shows the effects of a turn before the core applies them.
-  virtual void see_effects(const Effects& /*effects*/) {}
-  virtual void see_snapshot(SnapshotEvent /*event*/) {}
+  virtual void on_effects(const Effects& /*effects*/) {}
+  virtual void on_snapshot(SnapshotEvent /*event*/) {}
 };
 
 }  // namespace kv::host
