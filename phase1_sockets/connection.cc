@@ -14,7 +14,7 @@ namespace kv::sockets {
 
 /// The event loop calls this when the socket has become ready.
 void Connection::on_event(evutil_socket_t, short what, void* self) {
-  EventLoop::begin_turn();
+  host::EventLoop::begin_turn();
   auto* const connection = static_cast<Connection*>(self);
   connection->stream_.readiness().on_event(what);
   connection->serve();
@@ -124,8 +124,8 @@ inline void Connection::publish_output_size() {
   }
 }
 
-void Connection::on_timeout(Wait wait) {
-  if (wait != Wait::dialect) {
+void Connection::on_timeout(host::Wait wait) {
+  if (wait != host::Wait::dialect) {
     return closer_.time_out(wait);
   }
   decide_dialect();

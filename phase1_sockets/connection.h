@@ -81,7 +81,7 @@ class Connection : public ConnectionControl,
   std::size_t waiting_bytes() const { return stream_.waiting_bytes() + parked_bytes(); }
   bool is_output_full() const { return waiting_bytes() >= output_bytes_max(); }
   void publish_output_size();
-  void on_timeout(Wait wait) final;
+  void on_timeout(host::Wait wait) final;
   void close(std::string_view why) final;
 
   State state_ = State::need_input;  // the last result of feed()

@@ -34,7 +34,7 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
 
 void LineConnection::answer(std::uint64_t number, const ReplyView& reply, Bytes& out) {
   if (context_.logs_requests) {
-    const LineConversation::Asked asked = conversation_.asked(number);
+    const dialects::LineConversation::Asked asked = conversation_.asked(number);
     context_.log.answer(logged_client(), number, asked.command, reply, asked.at);
   }
   conversation_.answer(number, reply, out);
@@ -62,13 +62,13 @@ bool LineConnection::may_continue() {
 // --- the look-ahead's shortcut -------------------------------------------------------------------
 
 /// The shortcut writes no log lines, so it is closed if the log wants each request.
-LookAhead::Shortcut LineConnection::shortcut() {
+dialects::LookAhead::Shortcut LineConnection::shortcut() {
   return {.open = !context_.logs_requests,
           .requests_more = requests_left_,
           .answer_bytes = home_.limits.output_bytes_max};
 }
 
-void LineConnection::served(const LookAhead::Served& served) {
+void LineConnection::served(const dialects::LookAhead::Served& served) {
   requests_left_ -= served.gets + served.puts - 1;
   has_executed_ = true;
   context_.counters.count(Verb::get, served.gets);
@@ -90,13 +90,13 @@ LineConnection::LineConnection(ConnectionHome& home, ClientSocket client)
 
 std::string_view LineConnection::close_reason() const {
   switch (conversation_.ending()) {
-    case LineConversation::Ending::exit:
+    case dialects::LineConversation::Ending::exit:
       return "exit";
-    case LineConversation::Ending::oversized:
+    case dialects::LineConversation::Ending::oversized:
       return "oversized";
-    case LineConversation::Ending::http:
+    case dialects::LineConversation::Ending::http:
       return "http";
-    case LineConversation::Ending::no_password:
+    case dialects::LineConversation::Ending::no_password:
       return "no_password";
     default:
       return {};

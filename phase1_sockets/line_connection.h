@@ -12,7 +12,7 @@
 
 namespace kv::sockets {
 
-class LineConnection final : public Connection, private LineOwner {
+class LineConnection final : public Connection, private dialects::LineOwner {
  public:
   LineConnection(ConnectionHome& home, ClientSocket client);
   static std::unique_ptr<Connection> make(ConnectionHome& home, ClientSocket client) {
@@ -28,8 +28,8 @@ class LineConnection final : public Connection, private LineOwner {
   void submit(std::uint64_t number, Command& command) override;
   void malformed(std::size_t bytes) override;
   Store* near_store() override { return context_.near_store; }
-  LookAhead::Shortcut shortcut() override;
-  void served(const LookAhead::Served& served) override;
+  dialects::LookAhead::Shortcut shortcut() override;
+  void served(const dialects::LookAhead::Served& served) override;
 
   // Connection calls these.
   State feed(ByteView bytes, Bytes& out) override;
@@ -52,9 +52,10 @@ class LineConnection final : public Connection, private LineOwner {
   void on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space);
   /// Takes a reply that did not come during submit(). If it does not fit, it is empty.
   void answer_late(std::uint64_t number, const Reply& reply, ReplySpace space);
-  void submit_again(std::uint64_t number, Command& command, AnswerQueue::Position position);
+  void submit_again(std::uint64_t number, Command& command,
+                    dialects::AnswerQueue::Position position);
 
-  LineConversation conversation_;
+  dialects::LineConversation conversation_;
   Bytes* output_ = nullptr;  // answers go here while feed() runs
 };
 

@@ -18,13 +18,13 @@ namespace {
 
 struct Settings {
   host::ServerFlags server;
-  FrontDoorOptions door;
+  server::FrontDoorOptions door;
   host::ByteCount output_bytes_max;
   std::string when_full = "refuse";
 };
 
 void declare(host::Flags& flags, Settings& settings) {
-  FrontDoorOptions& door = settings.door;
+  server::FrontDoorOptions& door = settings.door;
   settings.output_bytes_max.value = door.tcp_limits.output_bytes_max;
   host::add_server_flags(flags, host::Phase::sockets, settings.server);
   host::fit_memory_max(flags, host::Phase::sockets, settings.server);
@@ -56,7 +56,7 @@ void declare(host::Flags& flags, Settings& settings) {
 }
 
 /// Phase 1 adds only a store to what all servers share.
-class StoreParts final : public Server::Parts {
+class StoreParts final : public server::Server::Parts {
  public:
   StoreParts(const Settings& settings, host::Log& log) : settings_(settings), log_(log) {}
 
@@ -74,8 +74,8 @@ class StoreParts final : public Server::Parts {
     return backend_.once.get();
   }
 
-  FrontDoorOptions door_options() override {
-    FrontDoorOptions door = settings_.door;
+  server::FrontDoorOptions door_options() override {
+    server::FrontDoorOptions door = settings_.door;
     door.threads = settings_.server.threads;
     door.tcp_limits.output_bytes_max = settings_.output_bytes_max.value;
     door.more_figures = [this](std::vector<host::Metric>& metrics) {
@@ -118,9 +118,9 @@ int main(int argc, char** argv) {
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  const auto make_parts = [&settings](sockets::Server& server) {
+  const auto make_parts = [&settings](server::Server& server) {
     return std::make_unique<sockets::StoreParts>(settings, server.log());
   };
-  return sockets::run_server("phase1_server", settings.door.drain_timeout,
-                             {settings.server, "phase=1", make_parts});
+  return server::run_server("phase1_server", settings.door.drain_timeout,
+                            {settings.server, "phase=1", make_parts});
 }

@@ -18,13 +18,13 @@ using client::not_sent;
 using client::Outcome;
 
 CallResult TcpTransport::call(const Command& command, Duration timeout) {
-  CallDeadline deadline{host::run_now() + timeout, stop_};
+  client::CallDeadline deadline{host::run_now() + timeout, stop_};
   CallResult result = exchange(command, deadline);
   filter_.stop_waiting();
   return result;
 }
 
-CallResult TcpTransport::exchange(const Command& command, CallDeadline& deadline) {
+CallResult TcpTransport::exchange(const Command& command, client::CallDeadline& deadline) {
   // The command becomes a line with an ID, such as "@tcp-1.7 PUT a 1".
   if (const Result<> started = driver_.start(command); !started) {
     return not_sent(started.error().message);
@@ -47,7 +47,7 @@ CallResult TcpTransport::exchange(const Command& command, CallDeadline& deadline
 
 /// Returns the operation's result, or nothing if it has sent the whole request. The kernel may
 /// take only a part at a time.
-std::optional<CallResult> TcpTransport::send_request(CallDeadline& deadline) {
+std::optional<CallResult> TcpTransport::send_request(client::CallDeadline& deadline) {
   for (;;) {
     if (const Result<> sent = driver_.send(); !sent) {
       return sending_failed(sent.error().message);
@@ -64,7 +64,7 @@ std::optional<CallResult> TcpTransport::send_request(CallDeadline& deadline) {
 // --- wait ----------------------------------------------------------------------------------------
 
 /// The answer may come in parts too, so it receives until the line is whole.
-CallResult TcpTransport::await_answer(CallDeadline& deadline) {
+CallResult TcpTransport::await_answer(client::CallDeadline& deadline) {
   client::WaitNotice notice{host::run_now(), deadline.at()};
   for (;;) {
     const bool readable = deadline.wait(driver_.socket().number(), POLLIN, notice.due());

@@ -7,7 +7,7 @@
 
 namespace kv::sockets {
 
-TcpServer::TcpServer(LoopContext& context, Descriptor listening,
+TcpServer::TcpServer(LoopContext& context, host::Descriptor listening,
                      std::vector<Destination> destinations, Occupancy& occupancy,
                      std::string_view refusal, boost::asio::ssl::context* tls)
     : listening_(std::move(listening)),
@@ -32,8 +32,8 @@ bool TcpServer::accept_one() {
   // and the listening socket remains for the next one.
   host::SocketAddress peer;
   peer.length = sizeof peer.storage;
-  Descriptor socket{::accept4(listening_.number(), reinterpret_cast<sockaddr*>(&peer.storage),
-                              &peer.length, SOCK_NONBLOCK | SOCK_CLOEXEC)};
+  host::Descriptor socket{::accept4(listening_.number(), reinterpret_cast<sockaddr*>(&peer.storage),
+                                    &peer.length, SOCK_NONBLOCK | SOCK_CLOEXEC)};
   if (!socket.open()) {
     return handle_accept_error(errno);
   }

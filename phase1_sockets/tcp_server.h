@@ -22,7 +22,7 @@ class TcpServer {
 
   /// `listening` is a socket from listen_tcp_all(). A client beyond the limit of connections gets
   /// the text `refusal`, which must outlive the loops.
-  TcpServer(LoopContext& context, Descriptor listening, std::vector<Destination> destinations,
+  TcpServer(LoopContext& context, host::Descriptor listening, std::vector<Destination> destinations,
             Occupancy& occupancy, std::string_view refusal = too_many_connections,
             boost::asio::ssl::context* tls = nullptr);
   TcpServer(const TcpServer&) = delete;
@@ -37,14 +37,14 @@ class TcpServer {
   bool accept_one();
   bool handle_accept_error(int error);
 
-  Descriptor listening_;
-  EventPointer event_;
+  host::Descriptor listening_;
+  host::EventPointer event_;
   const std::vector<Destination> destinations_;
   std::size_t next_destination_ = 0;
   const std::string_view refusal_;
   boost::asio::ssl::context* const tls_;
   Admission admission_;
-  Alarm retry_;
+  host::Alarm retry_;
 };
 
 }  // namespace kv::sockets

@@ -109,13 +109,13 @@ TcpStream::TcpStream(LoopContext& context, ClientSocket client)
 
 void TcpStream::mark_input() {
   const std::size_t kept_bytes = read_ahead_ ? read_ahead_->bytes() : 0;
-  bytes_to_mark_ = static_cast<std::uint32_t>(kept_bytes + unread_bytes(socket_.number()));
+  bytes_to_mark_ = static_cast<std::uint32_t>(kept_bytes + host::unread_bytes(socket_.number()));
 }
 
 void TcpStream::close() {
   read_ahead_.reset();
   if (!readiness_.has_received_fin()) {
-    discard_unread(socket_.number());  // with unread input, the kernel would send a reset
+    host::discard_unread(socket_.number());  // with unread input, the kernel would send a reset
   }
   socket_.close();
   free_bytes(unsent_);
@@ -166,7 +166,7 @@ bool TcpStream::end_tls() {
 
 // --- clients that read late ----------------------------------------------------------------------
 
-void TcpStream::receive_ahead(ReadAheadBudget& budget, Again& turn) {
+void TcpStream::receive_ahead(ReadAheadBudget& budget, host::Again& turn) {
   if (!read_ahead_) {
     read_ahead_ = std::make_unique<ReadAhead>(context_, budget, turn, socket_.number());
   }

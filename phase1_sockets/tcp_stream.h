@@ -20,7 +20,7 @@ namespace kv::sockets {
 
 /// An accepted client.
 struct ClientSocket {
-  Descriptor socket;
+  host::Descriptor socket;
   std::string peer;
   std::uint64_t id = 0;
   boost::asio::ssl::context* tls = nullptr;  // null without TLS
@@ -93,7 +93,7 @@ class TcpStream {
 
   /// Receives once, and keeps the bytes for receive(). The loop calls `turn` when a wait for the
   /// budget has ended.
-  void receive_ahead(ReadAheadBudget& budget, Again& turn);
+  void receive_ahead(ReadAheadBudget& budget, host::Again& turn);
   /// Returns null unless the stream keeps such bytes, or waits for space for them.
   ReadAhead* read_ahead() const { return read_ahead_.get(); }
   /// Drops the bytes that it keeps.
@@ -118,7 +118,7 @@ class TcpStream {
   }
 
   LoopContext& context_;
-  Descriptor socket_;
+  host::Descriptor socket_;
   SocketReadiness readiness_;
   Failure failure_ = Failure::none;
   bool has_progress_ = false;

@@ -23,7 +23,7 @@ using client::Outcome;
 
 CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool waits_for_start) {
   const Instant begin = host::run_now();
-  CallDeadline deadline{begin + timeout, stop_};
+  client::CallDeadline deadline{begin + timeout, stop_};
   if (const Result<> started = driver_.start(command); !started) {
     return not_sent(started.error().message);
   }
@@ -64,7 +64,7 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
 
 /// Sends the first datagram, or a retry. The intervals double, to spare a server that is
 /// overloaded.
-void UdpTransport::send_if_due(Attempts& attempts, CallDeadline& deadline) {
+void UdpTransport::send_if_due(Attempts& attempts, client::CallDeadline& deadline) {
   if (host::run_now() < attempts.next) {
     return;
   }

@@ -48,7 +48,7 @@ bool UdpServer::receive_batch() {
     request.at = now;
     request.from.length = headers_[i].msg_hdr.msg_namelen;
     if (!controls_.empty()) {
-      request.from.local = source_of_answer(headers_[i].msg_hdr);
+      request.from.local = host::source_of_answer(headers_[i].msg_hdr);
     }
     context_.counters.bytes_in.add(headers_[i].msg_len);
     serve({static_cast<const char*>(buffers_[i].iov_base), headers_[i].msg_len}, request);
@@ -170,7 +170,7 @@ std::size_t UdpServer::send_some(std::size_t first) {
   const std::size_t count = std::min(batch_max, outgoing_.size() - first);
   std::array<iovec, batch_max> buffers;
   std::array<mmsghdr, batch_max> headers;
-  std::array<ControlBuffer, batch_max> controls;
+  std::array<host::ControlBuffer, batch_max> controls;
   for (std::size_t i = 0; i < count; ++i) {
     Outgoing& one = outgoing_[first + i];
     buffers[i] = {.iov_base = output_.data() + one.begin, .iov_len = one.bytes};
@@ -179,7 +179,7 @@ std::size_t UdpServer::send_some(std::size_t first) {
                               .msg_iov = &buffers[i],
                               .msg_iovlen = 1}};
     if (!controls_.empty()) {
-      send_from(one.to.local, headers[i].msg_hdr, controls[i]);
+      host::send_from(one.to.local, headers[i].msg_hdr, controls[i]);
     }
   }
   // sendmmsg() works like sendto(), but it takes many datagrams with one system call.
@@ -199,13 +199,13 @@ std::size_t UdpServer::send_some(std::size_t first) {
 
 // --- the beginning and the end -------------------------------------------------------------------
 
-UdpServer::UdpServer(LoopContext& context, Descriptor socket, std::uint64_t id,
+UdpServer::UdpServer(LoopContext& context, host::Descriptor socket, std::uint64_t id,
                      const UdpLimits& limits)
     : context_(context),
       socket_(std::move(socket)),
       id_(id),
       limits_(limits),
-      controls_(brings_destinations(socket_.number()) ? batch_max : 0),
+      controls_(host::brings_destinations(socket_.number()) ? batch_max : 0),
       late_(*context.loop, [this](Late& late) { deliver(late); }) {
   event_ = context.loop->watch<&UdpServer::again>(socket_, *this, EV_ET);
 }

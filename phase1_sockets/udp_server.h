@@ -30,9 +30,10 @@ struct UdpLimits {
 };
 
 /// One loop's UDP socket. Use it from the loop's thread.
-class UdpServer final : private Again {
+class UdpServer final : private host::Again {
  public:
-  UdpServer(LoopContext& context, Descriptor socket, std::uint64_t id, const UdpLimits& limits);
+  UdpServer(LoopContext& context, host::Descriptor socket, std::uint64_t id,
+            const UdpLimits& limits);
   UdpServer(const UdpServer&) = delete;
   UdpServer& operator=(const UdpServer&) = delete;
   /// The service must have answered every submitted request.
@@ -60,7 +61,7 @@ class UdpServer final : private Again {
   struct Address {
     sockaddr_in6 bytes{};  // or a sockaddr_in, which is shorter
     socklen_t length = 0;
-    DatagramSource local;  // the address that the client asked; the answer leaves from there
+    host::DatagramSource local;  // the address that the client asked; the answer leaves from there
   };
   /// What the answer and its log line need to know about a request, besides its command.
   struct Request {
@@ -112,8 +113,8 @@ class UdpServer final : private Again {
   void answer_late(std::uint32_t ticket, const Reply& reply);
 
   LoopContext& context_;
-  Descriptor socket_;
-  EventPointer event_;  // null after the server has stopped reading
+  host::Descriptor socket_;
+  host::EventPointer event_;  // null after the server has stopped reading
   const std::uint64_t id_;
   const UdpLimits limits_;
   std::uint64_t last_number_ = 0;
@@ -123,7 +124,7 @@ class UdpServer final : private Again {
   std::array<mmsghdr, batch_max> headers_{};
   std::array<iovec, batch_max> buffers_{};
   std::array<Request, batch_max> requests_{};
-  std::vector<ControlBuffer> controls_;  // empty unless the socket reports destinations
+  std::vector<host::ControlBuffer> controls_;  // empty unless the socket reports destinations
 
   Bytes output_;
   std::vector<Outgoing> outgoing_;
@@ -134,10 +135,10 @@ class UdpServer final : private Again {
   std::vector<Pending> pending_;  // a ticket is an index into this
   std::vector<std::uint32_t> free_tickets_;
   std::size_t unanswered_ = 0;
-  Inbox<Late> late_;
+  host::Inbox<Late> late_;
   std::atomic<std::size_t> transit_bytes_{0};  // of the values in late_
 
-  Alarm shrink_{*context_.loop, [this] { free_buffers_if_idle(); }};
+  host::Alarm shrink_{*context_.loop, [this] { free_buffers_if_idle(); }};
   std::uint64_t number_at_shrink_ = 0;
 
   std::function<void()> drained_;

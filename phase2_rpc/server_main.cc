@@ -33,8 +33,8 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   const auto open = [&server = settings.server, hold_locks](host::Log& log, std::uint64_t seed) {
-    const auto backend = std::make_shared<sockets::Backend>(
-        ShardedStore::shards_default, seed, server.memory_max.value, sockets::WhenFull::refuse,
+    const auto backend = std::make_shared<Backend>(
+        ShardedStore::shards_default, seed, server.memory_max.value, WhenFull::refuse,
         server.history_max.value, server.resident_bytes_max);
     if (log.wants(Level::debug)) {
       backend->once->observe_repetitions([&log](const Origin& origin) {
@@ -50,7 +50,7 @@ int main(int argc, char** argv) {
     }
     return Result<rpc::Served>{
         rpc::Served{.service = {backend, backend->once.get()},
-                    .add_metrics = std::bind_front(&sockets::Backend::add_metrics, backend)}};
+                    .add_metrics = std::bind_front(&Backend::add_metrics, backend)}};
   };
   return rpc::run_service("phase2_server", "phase=2", settings, open);
 }

@@ -4,5 +4,5 @@
 #include "server/replica/replica_server.h"
 
 int main(int argc, char** argv) {
-  return kv::rpc::run_replica_server(quintet::paxos_program(), argc, argv);
+  return kv::server::run_replica_server(quintet::paxos_program(), argc, argv);
 }

@@ -65,7 +65,7 @@ kv::Result<> EmbeddedServer::start_server() {
   }
   settings->flags.on_advice = std::bind_front(&EmbeddedServer::on_advice, this);
   settings->flags.on_disk_failure = std::bind_front(&EmbeddedServer::on_disk_failure, this);
-  auto server = std::make_unique<kv::rpc::ReplicaServer>(settings->program, settings->flags);
+  auto server = std::make_unique<kv::server::ReplicaServer>(settings->program, settings->flags);
   if (kv::Result<> started = server->start(); !started) {
     return started;
   }
@@ -191,7 +191,7 @@ kv::Result<> EmbeddedServer::reload() {
   }
   const kv::MutexLock keeps_server{reloading_};
   kv::MutexLock lock{server_mutex_};
-  kv::rpc::ReplicaServer* const server = server_.get();
+  kv::server::ReplicaServer* const server = server_.get();
   lock.unlock();  // operations go on while it reads the files
   if (server == nullptr) {
     return kv::Error{is_closed_ ? "the node is closed" : "the node has stopped"};

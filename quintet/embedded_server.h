@@ -83,7 +83,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   kv::Mutex reloading_;  // its holder may use the server without server_mutex_
   mutable kv::Mutex server_mutex_;
   /// Null after a failure or close().
-  std::unique_ptr<kv::rpc::ReplicaServer> server_ QUINTET_GUARDED_BY(server_mutex_);
+  std::unique_ptr<kv::server::ReplicaServer> server_ QUINTET_GUARDED_BY(server_mutex_);
   mutable kv::Mutex failure_mutex_;
   std::optional<std::string> failure_ QUINTET_GUARDED_BY(failure_mutex_);
 

@@ -59,7 +59,7 @@ std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
 
 Result<> Node::found(const Options& options) {
   const auto settings = settings_of(options, Purpose::found);
-  return settings ? kv::rpc::found_replica(settings->flags.server) : settings.error();
+  return settings ? kv::server::found_replica(settings->flags.server) : settings.error();
 }
 
 Node::Node(std::shared_ptr<EmbeddedServer> server) : server_(std::move(server)) {}

@@ -37,7 +37,7 @@ struct Arguments {
   std::vector<std::string> words;
 };
 
-kv::rpc::ReplicaProgram program_of(Protocol protocol) {
+kv::server::ReplicaProgram program_of(Protocol protocol) {
   switch (protocol) {
     case Protocol::two_phase_commit:
       return two_phase_program();
@@ -113,7 +113,7 @@ std::vector<std::string> arguments_of(const Options& options) {
 }
 
 /// The node uses these paths again, long after its start. The log anchors its own.
-void anchor_paths(kv::rpc::ReplicaFlags& flags) {
+void anchor_paths(kv::server::ReplicaFlags& flags) {
   kv::host::TlsFiles& tls = flags.server.security.tls;
   for (std::string* const path : {&flags.server.data, &flags.server.password_file,
                                   &flags.secret_file, &tls.certificate, &tls.key, &tls.authority}) {
@@ -136,7 +136,7 @@ kv::Result<ServerSettings> settings_of(const Options& options, Purpose purpose) 
   ServerSettings settings{.program = program_of(options.protocol),
                           .flags = {.founds = purpose == Purpose::found}};
   kv::host::Flags flags{settings.program.name, settings.program.purpose};
-  kv::rpc::declare(flags, settings.program, settings.flags);
+  kv::server::declare(flags, settings.program, settings.flags);
   std::string output;  // for --help and --version, which start nothing
   std::string why;
   if (flags.parse(arguments, output, why)) {

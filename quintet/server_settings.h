@@ -10,8 +10,8 @@
 namespace quintet {
 
 struct ServerSettings {
-  kv::rpc::ReplicaProgram program;
-  kv::rpc::ReplicaFlags flags;
+  kv::server::ReplicaProgram program;
+  kv::server::ReplicaFlags flags;
 };
 
 enum class Purpose : std::uint8_t { serve, found };

@@ -18,7 +18,7 @@
 #include "server/http/status_pages.h"
 #include "server/time_watch.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 constexpr Duration dialect_timeout = std::chrono::milliseconds{200};
@@ -29,7 +29,7 @@ std::string text_of(const host::SocketAddress& address) {
   return address.length == 0 ? "off" : host::to_text(address);
 }
 
-Deadlines::Timeouts timeouts_of(const FrontDoorOptions& options) {
+host::Deadlines::Timeouts timeouts_of(const FrontDoorOptions& options) {
   return {options.request_timeout, options.progress_timeout, options.idle_timeout,
           options.farewell_timeout, dialect_timeout};
 }
@@ -54,7 +54,7 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
 
 /// From start() until its thread ends, only that thread uses a worker.
 struct FrontDoor::Worker {
-  Worker(std::unique_ptr<EventLoop> loop, FrontDoor& door)
+  Worker(std::unique_ptr<host::EventLoop> loop, FrontDoor& door)
       : context(std::move(loop), door.service_, door.log_, timeouts_of(door.options_)),
         dialects(context, door.server_),
         connections(context, door.options_.tcp_limits, door.occupancy_,
@@ -102,16 +102,16 @@ struct FrontDoor::Worker {
     }
   }
 
-  LoopContext context;
+  sockets::LoopContext context;
   DialectContext dialects;
-  TcpShare connections;
-  std::vector<std::unique_ptr<UdpServer>> udp;             // one for each address
+  sockets::TcpShare connections;
+  std::vector<std::unique_ptr<sockets::UdpServer>> udp;    // one for each address
   std::vector<std::unique_ptr<MemcacheUdp>> memcache_udp;  // only on the first loop
   std::unique_ptr<HttpServer> http;                        // only on the first loop
-  Alarm certificate_check;                                 // only on the first loop
+  host::Alarm certificate_check;                           // only on the first loop
   TimeWatch time_watch;                                    // only on the first loop
-  Alarm stop_executing_alarm;
-  Alarm drain_deadline;
+  host::Alarm stop_executing_alarm;
+  host::Alarm drain_deadline;
   std::size_t parts_draining = 0;
 };
 
@@ -154,12 +154,12 @@ FrontDoor::~FrontDoor() {
 
 Result<> FrontDoor::open_workers() {
   for (std::size_t i = 0; i < options_.threads; ++i) {
-    auto loop = EventLoop::open();
+    auto loop = host::EventLoop::open();
     if (!loop) {
       return loop.error();
     }
     workers_.push_back(std::make_unique<Worker>(std::move(*loop), *this));
-    LoopContext& context = workers_.back()->context;
+    sockets::LoopContext& context = workers_.back()->context;
     context.next_name = options_.names_from == 0 ? 0 : options_.names_from + i;
     context.name_step = options_.threads;
   }
@@ -193,24 +193,24 @@ Result<> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
   if (where.off) {
     return {};
   }
-  auto sockets = listen_tcp_all(where, flag_of(protocol));
+  auto sockets = host::listen_tcp_all(where, flag_of(protocol));
   if (!sockets) {
     return sockets.error();
   }
   address = host::address_of(sockets->front().number());
   boost::asio::ssl::context* const tls = access_.tls_for(protocol);
   const auto destinations = transformed(workers_, [protocol](const auto& worker) {
-    return TcpServer::Destination{&worker->connections,
-                                  connection_maker(protocol, worker->dialects)};
+    return sockets::TcpServer::Destination{&worker->connections,
+                                           connection_maker(protocol, worker->dialects)};
   });
-  for (Descriptor& socket : *sockets) {
+  for (host::Descriptor& socket : *sockets) {
     if (Result<> may = access_.may_listen(protocol, host::address_of(socket.number())); !may) {
       return may;
     }
     host::close_on_fork(socket.number());
-    listeners_.push_back(std::make_unique<TcpServer>(workers_.front()->context, std::move(socket),
-                                                     destinations, occupancy_, refusal_in(protocol),
-                                                     tls));
+    listeners_.push_back(
+        std::make_unique<sockets::TcpServer>(workers_.front()->context, std::move(socket),
+                                             destinations, occupancy_, refusal_in(protocol), tls));
   }
   return {};
 }
@@ -218,7 +218,7 @@ Result<> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
 /// A port that the kernel picks for TCP may be taken for UDP. Then it picks again.
 Result<> FrontDoor::open_memcache() {
   const std::size_t others = listeners_.size();
-  const int picks_max = options_.memcache.port == 0 ? port_picks_max : 1;
+  const int picks_max = options_.memcache.port == 0 ? host::port_picks_max : 1;
   for (int picks = 1;; ++picks) {
     listeners_.resize(others);
     if (Result<> tcp = listen(options_.memcache, Protocol::memcache, memcache_); !tcp) {
@@ -237,13 +237,13 @@ Result<> FrontDoor::open_memcache_udp() {
   }
   host::Endpoint where = options_.memcache;
   where.port = memcache_.port();
-  auto sockets = bind_udp(where, 1);
+  auto sockets = host::bind_udp(where, 1);
   if (!sockets) {
     return Error{sockets.error().message + "; --memcache takes this port for UDP too",
                  sockets.error().code};
   }
   Worker& first = *workers_.front();
-  for (Descriptor& socket : *sockets) {
+  for (host::Descriptor& socket : *sockets) {
     host::close_on_fork(socket.number());
     first.memcache_udp.push_back(
         std::make_unique<MemcacheUdp>(first.context, std::move(socket), first.dialects));
@@ -258,24 +258,24 @@ Result<> FrontDoor::open_udp() {
   if (access_.closes_udp()) {
     return Error{"UDP can have neither a password nor TLS"};
   }
-  auto bound = bind_udp(options_.udp, workers_.size());
+  auto bound = host::bind_udp(options_.udp, workers_.size());
   if (!bound) {
     return bound.error();
   }
-  std::vector<Descriptor>& sockets = *bound;
+  std::vector<host::Descriptor>& sockets = *bound;
   udp_ = host::address_of(sockets.front().number());
   for (std::size_t i = 0; i < sockets.size(); ++i) {
     host::close_on_fork(sockets[i].number());
-    UdpLimits limits{.legacy = options_.udp_legacy,
-                     .answer_bytes_max = options_.udp_answer_bytes_max};
+    sockets::UdpLimits limits{.legacy = options_.udp_legacy,
+                              .answer_bytes_max = options_.udp_answer_bytes_max};
     if (limits.answer_bytes_max == 0) {
       limits.answer_bytes_max = is_loopback(host::address_of(sockets[i].number()))
-                                    ? datagram_bytes_max
+                                    ? sockets::datagram_bytes_max
                                     : udp_answer_bytes_max_elsewhere;
     }
     Worker& worker = *workers_[i % workers_.size()];
     worker.udp.push_back(
-        std::make_unique<UdpServer>(worker.context, std::move(sockets[i]), i, limits));
+        std::make_unique<sockets::UdpServer>(worker.context, std::move(sockets[i]), i, limits));
   }
   return {};
 }
@@ -316,8 +316,8 @@ void FrontDoor::open_info() {
   set_sentinel_view({.id = info_->run_id()});
 }
 
-std::vector<const LoopCounters*> FrontDoor::loop_counters() const {
-  return transformed(workers_, [](const auto& worker) -> const LoopCounters* {
+std::vector<const sockets::LoopCounters*> FrontDoor::loop_counters() const {
+  return transformed(workers_, [](const auto& worker) -> const sockets::LoopCounters* {
     return &worker->context.counters;
   });
 }
@@ -439,4 +439,4 @@ void FrontDoor::stop() {
   workers_.front()->context.log.write(Level::info, "event=stopped");
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

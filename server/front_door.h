@@ -33,7 +33,7 @@
 #include "phase1_sockets/udp_server.h"
 #include "server/access/access_policy.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 class HttpServer;
 class RedisInfo;
@@ -50,7 +50,7 @@ struct FrontDoorOptions {
   host::TlsPorts tls_ports;
   std::size_t threads = 1;
   std::size_t connections_max = 10'000;
-  TcpLimits tcp_limits;
+  sockets::TcpLimits tcp_limits;
   bool udp_legacy = false;
   std::size_t udp_answer_bytes_max = 0;  // 0: datagram_bytes_max on loopback, else 1400
   /// common/os/net/deadlines.h describes the first four of these timeouts,
@@ -170,14 +170,14 @@ class FrontDoor {
   /// Stores the bound address in `address`. A port that is off is no error.
   Result<> listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address);
   void open_info();
-  std::vector<const LoopCounters*> loop_counters() const;
+  std::vector<const sockets::LoopCounters*> loop_counters() const;
   void dismiss_up_to(std::uint64_t connection);
 
   Service& service_;
   host::Log& log_;
   const FrontDoorOptions options_;
-  Occupancy occupancy_;
-  commands::Server server_;
+  sockets::Occupancy occupancy_;
+  dialects::Server server_;
   std::unique_ptr<RedisInfo> info_;
   AccessPolicy access_{{.security = options_.security,
                         .tls_ports = options_.tls_ports,
@@ -185,7 +185,7 @@ class FrontDoor {
                         .on_warning = options_.on_warning},
                        log_};
   std::vector<std::unique_ptr<Worker>> workers_;
-  std::vector<std::unique_ptr<TcpServer>> listeners_;
+  std::vector<std::unique_ptr<sockets::TcpServer>> listeners_;
   std::unique_ptr<ExpirySweeper> sweeper_;
   host::SocketAddress tcp_;
   host::SocketAddress udp_;
@@ -196,4 +196,4 @@ class FrontDoor {
   std::uint64_t last_id_at_dismissal_ = 0;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

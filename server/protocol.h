@@ -6,7 +6,7 @@
 
 #include "phase1_sockets/tcp/admission.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 enum class Protocol : std::uint8_t { line, resp, memcache };
 
@@ -17,9 +17,9 @@ constexpr std::string_view flag_of(Protocol protocol) {
 
 /// Returns the text for a client that exceeds the limit of connections.
 constexpr std::string_view refusal_in(Protocol protocol) {
-  return protocol == Protocol::line   ? too_many_connections
+  return protocol == Protocol::line   ? sockets::too_many_connections
          : protocol == Protocol::resp ? "-ERR max number of clients reached\r\n"
                                       : "ERROR Too many open connections\r\n";
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

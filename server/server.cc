@@ -8,7 +8,7 @@
 #include "common/os/process/start_failure.h"
 #include "common/os/request_display.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 Result<> Server::start() {
   Result<> started = host::try_start([&] { return run_start_steps(); });
@@ -113,4 +113,4 @@ int run_server(const std::string& program, Duration drain_timeout, Server::Optio
   return served ? 0 : 1;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

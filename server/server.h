@@ -13,7 +13,7 @@
 
 #include "server/front_door.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// One thread starts and stops it. It leaves the process alone, so a quintet::Node can have one.
 class Server {
@@ -86,4 +86,4 @@ class Server {
 /// `drain_timeout` before the process ends by force (signal_watch.h). Returns the exit status.
 int run_server(const std::string& program, Duration drain_timeout, Server::Options options);
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -6,9 +6,9 @@
 #include "common/store/service/local_time.h"
 #include "common/wire/logfmt.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
-TimeWatch::TimeWatch(EventLoop& loop, host::Log& log, const Service& service,
+TimeWatch::TimeWatch(host::EventLoop& loop, host::Log& log, const Service& service,
                      std::function<std::uint64_t()> ahead_ms)
     : log_(log),
       service_(service),
@@ -50,4 +50,4 @@ void TimeWatch::check() {
           .text());
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -10,7 +10,7 @@
 #include "common/os/metric.h"
 #include "common/os/net/event_loop.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Create and start it before its loop runs.
 class TimeWatch {
@@ -22,7 +22,7 @@ class TimeWatch {
 
   /// `ahead_ms` may be empty. Then a local service has the time of this process, and any other
   /// service is never ahead.
-  TimeWatch(EventLoop& loop, host::Log& log, const Service& service,
+  TimeWatch(host::EventLoop& loop, host::Log& log, const Service& service,
             std::function<std::uint64_t()> ahead_ms);
 
   void start() { alarm_.arm(check_every); }
@@ -36,7 +36,7 @@ class TimeWatch {
   const Service& service_;
   std::function<std::uint64_t()> ahead_ms_;
   Instant warn_at_{};
-  Alarm alarm_;
+  host::Alarm alarm_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 constexpr std::string_view edn_blanks = " \t\r\n,";
@@ -150,4 +150,4 @@ std::string plain_text_of(const Edn& value) {
   return text;
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -9,7 +9,7 @@
 
 #include "common/core/result.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// A value. Tags such as `#inst` are dropped.
 struct Edn {
@@ -48,4 +48,4 @@ class EdnBrackets {
 /// One text for equal values. A string that is not inside a collection has no quotes.
 std::string plain_text_of(const Edn& value);
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -14,7 +14,7 @@
 #include "common/core/utf8.h"
 #include "common/kv/names.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 namespace json = boost::json;
@@ -249,4 +249,4 @@ Result<> read_operation(ByteView line, Operation& operation) {
   return fields.result();
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

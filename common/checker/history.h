@@ -11,7 +11,7 @@
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// Appends `operation` as one line with its LF.
 void append_json(Bytes& out, const Operation& operation);
@@ -20,4 +20,4 @@ void append_json(Bytes& out, const Operation& operation);
 /// what would be right.
 Result<> read_operation(ByteView line, Operation& operation);
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -6,7 +6,7 @@
 
 #include "common/core/utf8.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 constexpr std::array<std::string_view, 4> event_types{":invoke", ":ok", ":fail", ":info"};
@@ -337,4 +337,4 @@ Result<> JepsenReader::complete(Operation& operation, const Event& event) {
   return {};
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -17,7 +17,7 @@
 #include "common/checker/register_values.h"
 #include "common/core/result.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// For one file. An event without `:time` and `:index` has the number of its line as its time.
 class JepsenReader {
@@ -78,4 +78,4 @@ class JepsenReader {
   std::optional<std::string_view> clock_;
 };
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <unordered_map>
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 class Builder {
@@ -167,4 +167,4 @@ KeyEvents key_events(const std::vector<Operation>& operations) {
   return Builder{operations}.build();
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

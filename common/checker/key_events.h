@@ -9,7 +9,7 @@
 
 #include "common/checker/history.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// A value of the key: a number for each value that some result mentions.
 using Held = std::uint32_t;
@@ -113,4 +113,4 @@ KeyEvents key_events(const std::vector<Operation>& operations);
 /// that was certainly not executed.
 bool says_something(const Operation& operation);
 
-}  // namespace kv::sim
+}  // namespace kv::checker

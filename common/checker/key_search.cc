@@ -11,7 +11,7 @@
 #include "common/checker/key_events.h"
 #include "common/core/check.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 /// A set of pending operations, as bits.
@@ -453,4 +453,4 @@ KeyVerdict search_key(const std::vector<Operation>& operations, SearchBudget& bu
   return Search{key, budget}.run();
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

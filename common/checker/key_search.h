@@ -43,7 +43,7 @@
 
 #include "common/checker/history.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// The limits of a search. Counted down as it runs; shared by all searches of one check.
 struct SearchBudget {
@@ -68,4 +68,4 @@ struct KeyVerdict {
 /// unavailable, bad_request), and reads without a result, are ignored.
 KeyVerdict search_key(const std::vector<Operation>& operations, SearchBudget& budget);
 
-}  // namespace kv::sim
+}  // namespace kv::checker

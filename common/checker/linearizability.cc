@@ -11,7 +11,7 @@
 #include "common/core/transformed.h"
 #include "common/core/utf8.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 bool changes_nothing(const Operation& operation) {
@@ -330,4 +330,4 @@ CheckResult check_history(const std::vector<Operation>& history, const CheckLimi
   return result;
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

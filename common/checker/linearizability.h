@@ -14,7 +14,7 @@
 #include "common/checker/history.h"
 #include "common/checker/key_search.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 struct CheckLimits {
   /// For all keys together. A step takes about 100 ns.
@@ -41,4 +41,4 @@ struct CheckResult {
 /// out or counted as unknown, unless the search for that reached its limits.
 CheckResult check_history(const std::vector<Operation>& history, const CheckLimits& limits = {});
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -9,7 +9,7 @@
 #include "common/core/time.h"
 #include "common/kv/command.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// Finer than Instant, to which it converts: two operations of a real run may begin and end within
 /// one microsecond.
@@ -53,4 +53,4 @@ inline bool overwrites(const Operation& operation) {
   return operation.verb == Verb::put && !operation.appends;
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -12,7 +12,7 @@
 #include "common/checker/wrong_answer.h"
 #include "common/core/utf8.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 using Shown = std::vector<const Operation*>;
@@ -323,4 +323,4 @@ Proof prove(const std::vector<Operation>& history, const std::vector<Operation>&
   return proof;
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

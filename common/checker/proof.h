@@ -9,7 +9,7 @@
 
 #include "common/checker/operation.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// How an operation stands in its file.
 struct Citation {
@@ -45,4 +45,4 @@ std::string outcome_text(const Operation& operation);
 std::vector<std::string> rows_of(const std::vector<Operation>& operations,
                                  const std::vector<Citation>& citations, ProofTimes times);
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string_view>
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 bool is_collection(const Edn& value) {
@@ -82,4 +82,4 @@ std::multimap<std::uint64_t, std::string> RegisterValues::keys_of_other_models()
   return keys;
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

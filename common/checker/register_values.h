@@ -14,7 +14,7 @@
 
 #include "common/checker/edn.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// Whether it is a list of steps such as `[:r key value]`.
 bool is_transaction(const Edn& value);
@@ -44,4 +44,4 @@ class RegisterValues {
   std::unordered_map<Hash, Hash> shapes_;  // by key: that of all its writes, or no_shape
 };
 
-}  // namespace kv::sim
+}  // namespace kv::checker

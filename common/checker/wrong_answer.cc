@@ -9,7 +9,7 @@
 
 #include "common/checker/key_events.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 using Cited = std::vector<const Operation*>;
@@ -232,4 +232,4 @@ WrongAnswer why_wrong(const Operation& wrong, const std::vector<const Operation*
              : Argument{wrong, operations}.find(preferred);
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

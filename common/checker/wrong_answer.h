@@ -7,7 +7,7 @@
 
 #include "common/checker/operation.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// A "source" is a write that leaves the key as the wrong answer found it.
 struct WrongAnswer {
@@ -34,4 +34,4 @@ struct WrongAnswer {
 WrongAnswer why_wrong(const Operation& wrong, const std::vector<const Operation*>& operations,
                       const std::vector<const Operation*>& preferred);
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -15,7 +15,7 @@
 #include "common/core/varint.h"
 #include "common/kv/program.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class Attempts {
  public:
@@ -100,4 +100,4 @@ class Attempts {
   int losses_in_turn_ = 0;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

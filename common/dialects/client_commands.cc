@@ -4,7 +4,7 @@
 
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 void client_setname(DoorCall& call) {
@@ -43,7 +43,7 @@ void client_info(DoorCall& call) {
 
 void list_clients(DoorCall& call, const std::function<bool(const Client&)>& is_wanted) {
   const std::string text =
-      call.server.clients.text(is_wanted, call.server.now(), Budget::answer_bytes_max);
+      call.server.clients.text(is_wanted, call.server.now(), commands::Budget::answer_bytes_max);
   call.items.budget().spend(text.size());
   call.answer(text);
 }
@@ -54,7 +54,7 @@ void list_clients_of_type(DoorCall& call) {
   if (!is_normal && !is_pubsub && !call.is(3, "master") && !call.is(3, "replica") &&
       !call.is(3, "slave")) {
     return call.out.error("ERR Unknown client type '" +
-                          std::string{call[3].substr(0, shown_bytes_max)} + "'");
+                          std::string{call[3].substr(0, commands::shown_bytes_max)} + "'");
   }
   // Replicas talk to each other on another port, so no client is one.
   list_clients(call, [is_normal, is_pubsub](const Client& client) {
@@ -83,12 +83,12 @@ void client_list(DoorCall& call) {
   } else if (call.size() > 3 && call.is(2, "id")) {
     list_clients_by_id(call);
   } else {
-    call.out.error(syntax_error);
+    call.out.error(commands::syntax_error);
   }
 }
 
 /// For a setting that always has this value here.
-void accept_only(Call& call, std::string_view value, const char* error) {
+void accept_only(commands::Call& call, std::string_view value, const char* error) {
   if (call.size() == 3 && call.is(2, value)) {
     call.out.ok();
   } else {
@@ -96,21 +96,21 @@ void accept_only(Call& call, std::string_view value, const char* error) {
   }
 }
 
-void client_reply(Call& call) {
+void client_reply(commands::Call& call) {
   accept_only(call, "on", "ERR only CLIENT REPLY ON is offered: every request gets an answer");
 }
 
-void client_tracking(Call& call) {
+void client_tracking(commands::Call& call) {
   accept_only(
       call, "off",
       "ERR only CLIENT TRACKING OFF is offered: nothing would tell a client's cache of changes");
 }
 
-void client_getredir(Call& call) {
+void client_getredir(commands::Call& call) {
   call.out.integer(-1);  // tracking is off
 }
 
-void client_trackinginfo(Call& call) {
+void client_trackinginfo(commands::Call& call) {
   call.out.map(3);
   call.out.bulk("flags");
   call.out.set(1);
@@ -123,7 +123,7 @@ void client_trackinginfo(Call& call) {
 
 }  // namespace
 
-bool accepts_client_name(Call& call, ByteView name) {
+bool accepts_client_name(commands::Call& call, ByteView name) {
   if (std::ranges::all_of(name, [](char byte) { return byte > ' ' && byte <= '~'; })) {
     return true;
   }
@@ -131,8 +131,8 @@ bool accepts_client_name(Call& call, ByteView name) {
   return false;
 }
 
-std::vector<CommandInfo> client_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> client_commands() {
+  using enum commands::Access;
   return {
       {"client", -2, nullptr, server},
       {"client|getname", 2, at_door<client_getname>, connection},
@@ -149,4 +149,4 @@ std::vector<CommandInfo> client_commands() {
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

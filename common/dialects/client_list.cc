@@ -4,7 +4,7 @@
 #include <chrono>
 #include <vector>
 
-namespace kv::commands {
+namespace kv::dialects {
 
 std::string Client::line(Instant now) const {
   std::string text = "id=" + std::to_string(id);
@@ -82,4 +82,4 @@ std::string ClientList::text(const std::function<bool(const Client&)>& is_wanted
   return text;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

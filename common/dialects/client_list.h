@@ -14,7 +14,7 @@
 #include "common/core/mutex.h"
 #include "common/core/time.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// What can change with each request of a client. Its connection and its conversation write it
 /// without a lock, and any thread reads it.
@@ -83,4 +83,4 @@ class ClientList {
   std::map<const void*, Client> clients_ QUINTET_GUARDED_BY(mutex_);
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

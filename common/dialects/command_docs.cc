@@ -6,7 +6,7 @@
 
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// In `syntax`, capitals are typed as they are, [a] is optional, (a b) groups, `a | b` is a choice,
@@ -321,7 +321,7 @@ class SyntaxReader {
   DocArgument word() {
     const std::string_view text = rest_.substr(0, rest_.find_first_of(" ])."));
     rest_.remove_prefix(text.size());
-    const std::string name = in_small_letters(text);
+    const std::string name = commands::in_small_letters(text);
     return name == text ? DocArgument{.name = name, .type = type_of_argument(name)}
                         : DocArgument{.name = name, .type = "pure-token", .token = text};
   }
@@ -408,9 +408,9 @@ GroupedDoc doc_of(std::string_view name) {
   return {};
 }
 
-void write_doc(wire::RespWriter& out, const CommandInfo& command) {
+void write_doc(wire::RespWriter& out, const commands::CommandInfo& command) {
   const auto [group, doc] = doc_of(command.name);
-  const std::vector<const CommandInfo*> subcommands = subcommands_of(command.name);
+  const std::vector<const commands::CommandInfo*> subcommands = subcommands_of(command.name);
   out.bulk(command.name);
   out.map(2U + (doc.syntax.empty() ? 0U : 1U) + (subcommands.empty() ? 0U : 1U));
   write_text_field(out, "summary", doc.summary);
@@ -421,7 +421,7 @@ void write_doc(wire::RespWriter& out, const CommandInfo& command) {
   if (!subcommands.empty()) {
     out.bulk("subcommands");
     out.map(subcommands.size());
-    for (const CommandInfo* const subcommand : subcommands) {
+    for (const commands::CommandInfo* const subcommand : subcommands) {
       write_doc(out, *subcommand);
     }
   }
@@ -429,14 +429,14 @@ void write_doc(wire::RespWriter& out, const CommandInfo& command) {
 
 }  // namespace
 
-void command_docs(Call& call) {
-  std::map<std::string_view, const CommandInfo*> asked;
+void command_docs(commands::Call& call) {
+  std::map<std::string_view, const commands::CommandInfo*> asked;
   for (std::size_t i = 2; i < call.size(); ++i) {
-    if (const CommandInfo* const command = command_named(call[i])) {
+    if (const commands::CommandInfo* const command = command_named(call[i])) {
       asked.emplace(command->name, command);
     }
   }
-  for (const CommandInfo& command : all_commands()) {
+  for (const commands::CommandInfo& command : all_commands()) {
     if (call.size() == 2 && !command.name.contains('|')) {
       asked.emplace(command.name, &command);
     }
@@ -449,4 +449,4 @@ void command_docs(Call& call) {
   call.items.budget().spend(work_of_a_doc_byte * (call.out.out().size() - before));
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -6,38 +6,40 @@
 #include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
-const CommandTable& table() {
-  static const Lasting<CommandTable> table{std::vector<std::vector<CommandInfo>>{
-      builtin_commands().all(), client_commands(), config_commands(), decimal_commands(),
-      event_commands(), info_commands(), object_commands(), server_commands(), sentinel_commands(),
-      table_commands(), script_commands()}};
+const commands::CommandTable& table() {
+  static const Lasting<commands::CommandTable> table{
+      std::vector<std::vector<commands::CommandInfo>>{
+          commands::builtin_commands().all(), client_commands(), config_commands(),
+          decimal_commands(), event_commands(), info_commands(), object_commands(),
+          server_commands(), sentinel_commands(), table_commands(), script_commands()}};
   return *table;
 }
 
 /// Only COMMAND runs both alone and with a subcommand.
-bool has_subcommands(const CommandInfo& command) {
+bool has_subcommands(const commands::CommandInfo& command) {
   return command.run == nullptr || command.name == "command";
 }
 
-void refuse_unknown(const Call& call) {
-  if (const CommandInfo* const command = command_named(call[0]);
+void refuse_unknown(const commands::Call& call) {
+  if (const commands::CommandInfo* const command = command_named(call[0]);
       command != nullptr && has_subcommands(*command)) {
     std::string name{command->name};
     std::ranges::transform(name, name.begin(), [](char letter) { return letter & ~0x20; });
     return call.out.error("ERR unknown subcommand '" +
-                          std::string{call[1].substr(0, shown_bytes_max)} + "'. Try " + name +
-                          " HELP.");
+                          std::string{call[1].substr(0, commands::shown_bytes_max)} + "'. Try " +
+                          name + " HELP.");
   }
   std::string arguments;
-  for (std::size_t i = 1; i < call.size() && arguments.size() < shown_bytes_max; ++i) {
-    const ByteView shown =
-        call[i].substr(0, std::min(shown_bytes_max - arguments.size(), call[i].find('\0')));
+  for (std::size_t i = 1; i < call.size() && arguments.size() < commands::shown_bytes_max; ++i) {
+    const ByteView shown = call[i].substr(
+        0, std::min(commands::shown_bytes_max - arguments.size(), call[i].find('\0')));
     arguments.append("'").append(shown).append("' ");
   }
-  call.out.error("ERR unknown command '" + std::string{call[0].substr(0, shown_bytes_max)} +
+  call.out.error("ERR unknown command '" +
+                 std::string{call[0].substr(0, commands::shown_bytes_max)} +
                  "', with args beginning with: " + arguments);
 }
 
@@ -46,21 +48,21 @@ void refuse_unknown(const Call& call) {
 bool is_http(const std::vector<ByteView>& words) {
   const auto is_first = [&words](std::string_view name) {
     return words[0].size() == name.size() && (words[0][0] | 0x20) == name[0] &&
-           in_small_letters(words[0]) == name;
+           commands::in_small_letters(words[0]) == name;
   };
   return !words.empty() && (is_first("post") || is_first("host:"));
 }
 
-const std::vector<CommandInfo>& all_commands() {
+const std::vector<commands::CommandInfo>& all_commands() {
   return table().all();
 }
 
-const CommandInfo* command_named(ByteView name) {
+const commands::CommandInfo* command_named(ByteView name) {
   return table().find(name);
 }
 
-const CommandInfo* command_of(const std::vector<ByteView>& words) {
-  const CommandInfo* const command = command_named(words[0]);
+const commands::CommandInfo* command_of(const std::vector<ByteView>& words) {
+  const commands::CommandInfo* const command = command_named(words[0]);
   if (command == nullptr || command->name.contains('|')) {
     return nullptr;
   }
@@ -68,13 +70,13 @@ const CommandInfo* command_of(const std::vector<ByteView>& words) {
     return command;
   }
   return command_named(std::string{command->name}.append("|").append(
-      words[1].substr(0, CommandTable::name_bytes_max)));
+      words[1].substr(0, commands::CommandTable::name_bytes_max)));
 }
 
-std::vector<const CommandInfo*> subcommands_of(std::string_view name) {
+std::vector<const commands::CommandInfo*> subcommands_of(std::string_view name) {
   const std::string prefix = std::string{name} + '|';
-  std::vector<const CommandInfo*> found;
-  for (const CommandInfo& command : all_commands()) {
+  std::vector<const commands::CommandInfo*> found;
+  for (const commands::CommandInfo& command : all_commands()) {
     if (command.name.starts_with(prefix)) {
       found.push_back(&command);
     }
@@ -83,10 +85,10 @@ std::vector<const CommandInfo*> subcommands_of(std::string_view name) {
 }
 
 std::string unknown_in_script_error(const std::vector<ByteView>& words) {
-  std::string name{words[0].substr(0, shown_bytes_max)};
-  if (const CommandInfo* const command = command_named(words[0]);
+  std::string name{words[0].substr(0, commands::shown_bytes_max)};
+  if (const commands::CommandInfo* const command = command_named(words[0]);
       command != nullptr && has_subcommands(*command) && words.size() > 1) {
-    name.append(" ").append(words[1].substr(0, shown_bytes_max));
+    name.append(" ").append(words[1].substr(0, commands::shown_bytes_max));
   }
   std::ranges::replace_if(
       name, [](char byte) { return static_cast<unsigned char>(byte) < ' '; }, ' ');
@@ -94,24 +96,24 @@ std::string unknown_in_script_error(const std::vector<ByteView>& words) {
 }
 
 void call(DoorCall& call) {
-  const CommandInfo* const command = command_of(call.words);
+  const commands::CommandInfo* const command = command_of(call.words);
   if (command == nullptr) {
     return refuse_unknown(call);
   }
-  if (command->access == Access::script) {
-    return run(*command, call);
+  if (command->access == commands::Access::script) {
+    return commands::run(*command, call);
   }
-  Workspace& items = call.items;
+  commands::Workspace& items = call.items;
   const std::uint64_t seed = items.seed();
-  const bool is_recorded =
-      command->access == Access::writes && builtin_commands().find(command->name) != nullptr;
+  const bool is_recorded = command->access == commands::Access::writes &&
+                           commands::builtin_commands().find(command->name) != nullptr;
   if (is_recorded && items.commit_size() != nullptr) {
     items.commit_size()->add_command(call.words);
   }
-  items.budget().run_command([&] { run(*command, call); });
+  items.budget().run_command([&] { commands::run(*command, call); });
   if (is_recorded) {
-    record_command(items, call.words, items.seed() != seed ? seed : 0);
+    commands::record_command(items, call.words, items.seed() != seed ? seed : 0);
   }
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -21,7 +21,7 @@
 #include "common/kv/server_health.h"
 #include "common/store/commands/call.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// The version whose commands and answers these are. Libraries choose their requests by it.
 inline constexpr std::string_view redis_version = "7.0.15";
@@ -59,24 +59,24 @@ struct Server {
   mutable Sentinels sentinels{};
 };
 
-struct DoorCall : Call {
+struct DoorCall : commands::Call {
   Client& client;
   const Server& server;
 };
 
 /// For the table: only call() runs these commands, and it passes a DoorCall.
 template <void (*function)(DoorCall&)>
-void at_door(Call& call) {
+void at_door(commands::Call& call) {
   function(static_cast<DoorCall&>(call));
 }
 
 /// The commands and subcommands, sorted by name.
-const std::vector<CommandInfo>& all_commands();
+const std::vector<commands::CommandInfo>& all_commands();
 /// Null if there is none. `name` can be in any letter case.
-const CommandInfo* command_named(ByteView name);
+const commands::CommandInfo* command_named(ByteView name);
 /// The command or subcommand that these words begin with; null if there is none.
-const CommandInfo* command_of(const std::vector<ByteView>& words);
-std::vector<const CommandInfo*> subcommands_of(std::string_view name);
+const commands::CommandInfo* command_of(const std::vector<ByteView>& words);
+std::vector<const commands::CommandInfo*> subcommands_of(std::string_view name);
 /// Finds the command and runs it, or answers with the error.
 void call(DoorCall& call);
 
@@ -87,26 +87,26 @@ std::string unknown_in_script_error(const std::vector<ByteView>& words);
 bool is_http(const std::vector<ByteView>& words);
 
 // By topic.
-std::vector<CommandInfo> client_commands();
-std::vector<CommandInfo> config_commands();
-std::vector<CommandInfo> decimal_commands();
-std::vector<CommandInfo> event_commands();
-std::vector<CommandInfo> info_commands();
-std::vector<CommandInfo> object_commands();
-std::vector<CommandInfo> server_commands();
-std::vector<CommandInfo> sentinel_commands();
-std::vector<CommandInfo> table_commands();
-std::vector<CommandInfo> script_commands();
+std::vector<commands::CommandInfo> client_commands();
+std::vector<commands::CommandInfo> config_commands();
+std::vector<commands::CommandInfo> decimal_commands();
+std::vector<commands::CommandInfo> event_commands();
+std::vector<commands::CommandInfo> info_commands();
+std::vector<commands::CommandInfo> object_commands();
+std::vector<commands::CommandInfo> server_commands();
+std::vector<commands::CommandInfo> sentinel_commands();
+std::vector<commands::CommandInfo> table_commands();
+std::vector<commands::CommandInfo> script_commands();
 
 /// HELP of a command that has subcommands: lists them.
-void help(Call& call);
+void help(commands::Call& call);
 /// COMMAND DOCS. redis-cli makes its help and its hints from the answer.
-void command_docs(Call& call);
+void command_docs(commands::Call& call);
 /// Whether a client may have this name. If not, it has got the error.
-bool accepts_client_name(Call& call, ByteView name);
+bool accepts_client_name(commands::Call& call, ByteView name);
 /// For Sentinel's discovery.
 ClientVantage vantage_of(const DoorCall& call);
 /// A size as INFO shows it to people, such as `1.50M`.
 std::string human_bytes(std::uint64_t bytes);
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -4,7 +4,7 @@
 #include "common/dialects/command_table.h"
 #include "common/store/commands/glob.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr std::string_view notices_setting = "notify-keyspace-events";
@@ -25,9 +25,9 @@ void config_get(DoorCall& call) {
   const std::map<std::string, std::string> settings = settings_of(call.server);
   std::map<ByteView, std::pair<ByteView, ByteView>> found;  // for each setting: name and value
   for (std::size_t i = 2; i < call.size() && !call.items.has_failed(); ++i) {
-    const std::string pattern = in_small_letters(call[i]);
+    const std::string pattern = commands::in_small_letters(call[i]);
     for (const auto& [name, value] : settings) {
-      if (matches_glob(pattern, name, call.items.budget())) {
+      if (commands::matches_glob(pattern, name, call.items.budget())) {
         // Redis repeats a name that is no pattern in the client's letter case.
         found.try_emplace(name, pattern == name ? call[i] : ByteView{name}, value);
       }
@@ -62,8 +62,8 @@ void config_resetstat(DoorCall& call) {
 
 }  // namespace
 
-std::vector<CommandInfo> config_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> config_commands() {
+  using enum commands::Access;
   return {
       {"config", -2, nullptr, server},
       {"config|get", -3, at_door<config_get>, connection},
@@ -73,4 +73,4 @@ std::vector<CommandInfo> config_commands() {
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

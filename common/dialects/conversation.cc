@@ -12,7 +12,7 @@
 #include "common/store/commands/request.h"
 #include "common/store/shards.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// What an idle connection or a thread keeps of a buffer.
@@ -160,7 +160,7 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
                            : service.is_local() && !is_near ? 1
                                                             : requests_together_max;
   while (queued_.size() < most && requests_.size() + early_answers_.size() < program_bytes_enough) {
-    if (wire::ShortRequest next; is_near && !queued_.empty() && read_short(unread_, next)) {
+    if (ShortRequest next; is_near && !queued_.empty() && read_short(unread_, next)) {
       break;  // serve_near() is faster
     }
     Bytes last_words;
@@ -243,7 +243,7 @@ template <typename StoreOrShards>
 void Conversation::serve_near(StoreOrShards& store, Bytes& out, Owner& owner) {
   static_assert(short_max <= Shards::at_once_max);
   // Static, because initializing them for each call would take longer than a request.
-  static thread_local std::array<wire::ShortRequest, short_max> requests;
+  static thread_local std::array<ShortRequest, short_max> requests;
   static thread_local std::array<HashedKey, short_max> keys;
   for (;;) {
     std::size_t count = 0;
@@ -266,8 +266,8 @@ void Conversation::serve_near(StoreOrShards& store, Bytes& out, Owner& owner) {
   }
 }
 
-bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKey& key,
-                               Store& store, Bytes& out, Owner& owner) {
+bool Conversation::serve_short(const ShortRequest& request, const HashedKey& key, Store& store,
+                               Bytes& out, Owner& owner) {
   if (key.key.empty() || key.key.size() > key_bytes_max || request.value.size() > value_bytes_max ||
       is_marked(key.key) || has_head(request.value)) {
     return false;
@@ -286,8 +286,8 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
   return true;
 }
 
-bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKey& key,
-                               Shards& shards, Bytes& out, Owner& owner) {
+bool Conversation::serve_short(const ShortRequest& request, const HashedKey& key, Shards& shards,
+                               Bytes& out, Owner& owner) {
   bool is_served = false;
   const auto work = [&](Store& store) { is_served = serve_short(request, key, store, out, owner); };
   shards.with_store_of(key.key, !request.gets, std::cref(work));
@@ -298,7 +298,7 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
 /// after that.
 void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
   static thread_local Command command;
-  for (wire::ShortRequest request;
+  for (ShortRequest request;
        read_short(unread_, request) && !(request.gets && shows_flags()) && owner.may_continue();) {
     command.verb = request.gets ? Verb::get : Verb::put;
     command.key = request.key;
@@ -383,7 +383,7 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
     may_mix_ = may_mix_ || queued_.front().writes;
     ByteView answers = answer.answers;
     if (!early_answers_.empty()) {
-      return answer_queued(count, out, [&] { out += wire::take_resp_answer(answers); });
+      return answer_queued(count, out, [&] { out += take_resp_answer(answers); });
     }
     out += answers;
     return drop(count);
@@ -429,9 +429,9 @@ void Conversation::refuse(std::size_t count, const ReplyView& reply, Bytes& out)
   std::vector<Queued> added;
   answer_queued(count, out, [&] {
     const Request request = take_request(rest);
-    append_failure(request, reply, out);
+    commands::append_failure(request, reply, out);
     if (const std::size_t before = erasures.size();
-        append_erasure_after(request, reply, count == 1, erasures)) {
+        commands::append_erasure_after(request, reply, count == 1, erasures)) {
       added.push_back({erasures.size() - before, true, false});
     }
   });
@@ -470,9 +470,10 @@ void Conversation::drop(std::size_t count) {
 
 void Conversation::begin_job(Bytes& out, Owner& owner) {
   Runner& runner = owner.runner();
-  job_ = std::make_unique<Job>(Job{.run = [this, &owner](Workspace& items, Bytes& answer) {
-    run(unread_, items, answer, owner);
-  }});
+  job_ =
+      std::make_unique<Job>(Job{.run = [this, &owner](commands::Workspace& items, Bytes& answer) {
+        run(unread_, items, answer, owner);
+      }});
   Job& job = *job_;
   describe(unread_, job);
   if (runner.run(job)) {
@@ -541,7 +542,7 @@ void Conversation::end_queued_jobs(Bytes& out) {
   const Job* job = jobs.data();
   answer_queued(count, out, [&] {
     if (const std::optional<Reply>& failure = job->failure) {
-      append_resp_error(*failure, out);
+      commands::append_resp_error(*failure, out);
     } else {
       out += job->answer;
     }
@@ -549,4 +550,4 @@ void Conversation::end_queued_jobs(Bytes& out) {
   });
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -24,7 +24,7 @@
 #include "common/kv/service.h"
 #include "common/store/store.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// What a conversation needs from its connection.
 class Owner {
@@ -144,16 +144,16 @@ class Conversation {
 
   // For all others: see Job.
   virtual void describe(ByteView /*bytes*/, Job& /*job*/) {}
-  virtual void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) = 0;
+  virtual void run(ByteView bytes, commands::Workspace& items, Bytes& out, Owner& owner) = 0;
   /// The last run counts.
   virtual void done() = 0;
   /// No run counts: writes the error.
   virtual void fail(const ReplyView& reply, Bytes& out) = 0;
 
   /// A shortcut for a get or set of database 0 at the front of `bytes`. False is always right.
-  virtual bool read_short(ByteView bytes, wire::ShortRequest& request) const = 0;
+  virtual bool read_short(ByteView bytes, ShortRequest& request) const = 0;
   /// Its answer; `found` is the value that a get has found.
-  virtual void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
+  virtual void answer_short(const ShortRequest& request, std::optional<ByteView> found,
                             Bytes& out) = 0;
   /// Whether the answer of a get has more than the value.
   virtual bool shows_flags() const = 0;
@@ -186,10 +186,10 @@ class Conversation {
 
   template <typename StoreOrShards>
   void serve_near(StoreOrShards& store, Bytes& out, Owner& owner);
-  bool serve_short(const wire::ShortRequest& request, const HashedKey& key, Store& store,
-                   Bytes& out, Owner& owner);
-  bool serve_short(const wire::ShortRequest& request, const HashedKey& key, Shards& shards,
-                   Bytes& out, Owner& owner);
+  bool serve_short(const ShortRequest& request, const HashedKey& key, Store& store, Bytes& out,
+                   Owner& owner);
+  bool serve_short(const ShortRequest& request, const HashedKey& key, Shards& shards, Bytes& out,
+                   Owner& owner);
   void serve_plain(Service& service, Bytes& out, Owner& owner);
 
   void send(Bytes& out, Owner& owner);
@@ -227,4 +227,4 @@ class Conversation {
   bool input_closed_ = false;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -12,7 +12,7 @@
 #include "common/store/commands/collections/hash.h"
 #include "common/store/commands/replay.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr std::string_view decimal_error = "ERR value is not a valid float";
@@ -50,7 +50,7 @@ Bytes text_of(long double number) {
 }
 
 /// `old` + `amount`. Nothing: it has answered with an error, which is `why` if `old` is no number.
-std::optional<Bytes> sum_of_decimals(Call& call, ByteView old, ByteView amount,
+std::optional<Bytes> sum_of_decimals(commands::Call& call, ByteView old, ByteView amount,
                                      std::string_view why) {
   constexpr std::size_t work_of_a_sum = 128;
   constexpr std::size_t work_of_a_digit = 8;
@@ -72,37 +72,37 @@ std::optional<Bytes> sum_of_decimals(Call& call, ByteView old, ByteView amount,
   return text;
 }
 
-void incrbyfloat(Call& call) {
+void incrbyfloat(commands::Call& call) {
   Item item = call.items.get(call[1]).value_or(Item{.value = "0"});
   if (const auto sum = sum_of_decimals(call, item.value, call[2], decimal_error)) {
     item.value = *sum;
     call.items.put(call[1], item);
-    record_command(call.items, std::array<ByteView, 4>{"set", call[1], *sum, "keepttl"});
+    commands::record_command(call.items, std::array<ByteView, 4>{"set", call[1], *sum, "keepttl"});
     call.out.bulk(*sum);
   }
 }
 
-void hincrbyfloat(Call& call) {
+void hincrbyfloat(commands::Call& call) {
   if (std::isinf(decimal_of(call[3]).value_or(0))) {
     return call.out.error("ERR value is NaN or Infinity");
   }
-  Hash hash{call.items, call[1]};
+  commands::Hash hash{call.items, call[1]};
   if (const auto sum = sum_of_decimals(call, hash.find(call[2]).value_or("0"), call[3],
                                        "ERR hash value is not a float")) {
     hash.set(call[2], *sum);
     hash.write();
-    record_command(call.items, std::array<ByteView, 4>{"hset", call[1], call[2], *sum});
+    commands::record_command(call.items, std::array<ByteView, 4>{"hset", call[1], call[2], *sum});
     call.out.bulk(*sum);
   }
 }
 
 }  // namespace
 
-std::vector<CommandInfo> decimal_commands() {
+std::vector<commands::CommandInfo> decimal_commands() {
   return {
-      {"incrbyfloat", 3, incrbyfloat, Access::writes, Keys::a_string},
-      {"hincrbyfloat", 4, hincrbyfloat, Access::writes, Keys::a_hash},
+      {"incrbyfloat", 3, incrbyfloat, commands::Access::writes, commands::Keys::a_string},
+      {"hincrbyfloat", 4, hincrbyfloat, commands::Access::writes, commands::Keys::a_hash},
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

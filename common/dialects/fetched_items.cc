@@ -4,7 +4,7 @@
 
 #include "common/core/varint.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// A script's name stands for its text, and totals are only reported. So neither needs a guard. In
@@ -33,7 +33,7 @@ ByteView FetchedItems::answer_to(Question::Kind kind, ByteView text) {
     ReplyView reply;
     if (service_.try_now(command, reply) && reply.status == Status::ok) {
       learn(program.questions, program_reply_of(reply.value).value_or(ProgramReply{}), nullptr);
-      misses_ = bytes_ > Budget::read_bytes_max;
+      misses_ = bytes_ > commands::Budget::read_bytes_max;
     }
   }
   misses_ = misses_ || known.answer.empty();
@@ -47,7 +47,7 @@ Found FetchedItems::find(ByteView key) {
           .revision = version / 2};
 }
 
-void FetchedItems::list(const Scan& scan, Budget& budget, Listing& listing) {
+void FetchedItems::list(const Scan& scan, commands::Budget& budget, Listing& listing) {
   Scan timeless = scan;
   timeless.now_ms = 0;  // the store has its own
   const ByteView answer = answer_to(Question::Kind::list, kv::command_of(timeless).value);
@@ -158,4 +158,4 @@ void FetchedItems::learn(const std::vector<Question>& asked, const ProgramReply&
   }
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

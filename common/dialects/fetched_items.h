@@ -17,7 +17,7 @@
 #include "common/dialects/items/door_items.h"
 #include "common/kv/service.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class FetchedItems final : public DoorItems {
  public:
@@ -25,7 +25,7 @@ class FetchedItems final : public DoorItems {
   explicit FetchedItems(Service& service) : service_(service) {}
 
   Found find(ByteView key) override;
-  void list(const Scan& scan, Budget& budget, Listing& listing) override;
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override;
   bool has_expired(std::uint64_t) const override { return false; }  // the store has erased them
   Totals totals() override;
   void foresee(ByteView key) override;
@@ -63,4 +63,4 @@ class FetchedItems final : public DoorItems {
   bool misses_ = false;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -7,7 +7,7 @@
 
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// The sections of INFO: those that Redis has in its order, then any others.
@@ -49,17 +49,17 @@ class InfoSections {
   }
 
   /// Of the sections that the request names.
-  std::string text_for(const Call& call) const {
+  std::string text_for(const commands::Call& call) const {
     const auto is_asked = [&call](std::string_view name) {
       return std::any_of(call.words.begin() + 1, call.words.end(), [name](ByteView word) {
-        return word.size() == name.size() && in_small_letters(word) == name;
+        return word.size() == name.size() && commands::in_small_letters(word) == name;
       });
     };
     const bool wants_all =
         call.size() == 1 || is_asked("all") || is_asked("default") || is_asked("everything");
     std::string chosen;
     for (const auto& [name, text] : sections_) {
-      if (!text.empty() && (wants_all || is_asked(in_small_letters(name)))) {
+      if (!text.empty() && (wants_all || is_asked(commands::in_small_letters(name)))) {
         chosen.append(chosen.empty() ? "" : "\r\n").append(text);
       }
     }
@@ -118,15 +118,15 @@ void lastsave(DoorCall& call) {
 }
 
 /// Libraries take exactly this error to mean that every server has all keys.
-void refuse_cluster(Call& call) {
+void refuse_cluster(commands::Call& call) {
   call.out.error("ERR This instance has cluster support disabled");
 }
 
-void module_list(Call& call) {
+void module_list(commands::Call& call) {
   call.out.array(0);
 }
 
-void acl_whoami(Call& call) {
+void acl_whoami(commands::Call& call) {
   call.out.bulk("default");
 }
 
@@ -149,8 +149,8 @@ std::string human_bytes(std::uint64_t bytes) {
   return std::string{text.data(), written.ptr} + units[unit];
 }
 
-std::vector<CommandInfo> info_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> info_commands() {
+  using enum commands::Access;
   return {
       {"info", -1, at_door<info>, server},
       {"lastsave", 1, at_door<lastsave>, server},
@@ -164,4 +164,4 @@ std::vector<CommandInfo> info_commands() {
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -8,10 +8,10 @@
 #include "common/store/commands/request.h"
 #include "common/wire/text/http_request_line.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
-using Read = wire::MemcacheReader::Found;
+using Read = MemcacheReader::Found;
 
 /// The version whose commands and answers these are. Libraries choose their requests by it.
 constexpr std::string_view memcached_version = "1.6.18";
@@ -61,7 +61,7 @@ bool is_flag_of_meta_set(ByteView flag) {
 
 /// The key of a valid `set`, or of a valid `ms` in any mode. Nothing for other commands with data.
 std::optional<Bytes> key_of_set(const std::vector<ByteView>& words) {
-  if (!is_memcache_key(words[1])) {
+  if (!commands::is_memcache_key(words[1])) {
     return std::nullopt;
   }
   if (words[0] != "ms") {
@@ -77,21 +77,21 @@ std::optional<Bytes> key_of_set(const std::vector<ByteView>& words) {
     }
     letters += flag.front();
   }
-  return meta_key_of(words);
+  return commands::meta_key_of(words);
 }
 
 /// stats cachedump SLAB LIMIT: all keys are in slab 1. A limit of 0 is none.
-void list_keys(MemcacheCall& call) {
+void list_keys(commands::MemcacheCall& call) {
   const auto limit =
       call.size() == 4 ? wire::memcache_number_of<std::size_t>(call[3]) : std::nullopt;
   if (!limit) {
-    return call.line(bad_format);
+    return call.line(commands::bad_format);
   }
   std::vector<ByteView> keys;
   if (call[2] == "1") {
     keys = call.items.list({.keys_max = Scan::every_key}).keys;
   }
-  std::erase_if(keys, std::not_fn(is_memcache_key));
+  std::erase_if(keys, std::not_fn(commands::is_memcache_key));
   keys.resize(*limit == 0 ? keys.size() : std::min(*limit, keys.size()));
   for (const ByteView key : keys) {
     call.line("ITEM " + std::string{key} + " [0 b; 0 s]");
@@ -99,7 +99,7 @@ void list_keys(MemcacheCall& call) {
   call.line("END");
 }
 
-void stats(MemcacheCall& call) {
+void stats(commands::MemcacheCall& call) {
   if (call.size() > 2 && call[1] == "cachedump") {
     return list_keys(call);
   }
@@ -155,14 +155,14 @@ bool MemcacheConversation::is_builtin(ByteView bytes) {
     return false;
   }
   const std::vector<ByteView>& words = reader_.words(bytes);
-  return !words.empty() && is_memcache_builtin(words[0]) && !has_wrong_word_count(words);
+  return !words.empty() && commands::is_memcache_builtin(words[0]) && !has_wrong_word_count(words);
 }
 
 bool MemcacheConversation::append_builtin(ByteView bytes, Bytes& out) {
   const std::vector<ByteView>& words = reader_.words(bytes);
   begin_request(out, {.dialect = Dialect::memcache});
   append_words(out, words, reader_.data(bytes));
-  return is_memcache_write(words);
+  return commands::is_memcache_write(words);
 }
 
 /// A value that is too long removes the old one: see refuse_value().
@@ -171,7 +171,8 @@ void MemcacheConversation::announce_writes(ByteView bytes, Owner& owner) {
     return;
   }
   const std::vector<ByteView>& words = reader_.words(bytes);
-  if (words.empty() || !is_memcache_write(words) || !is_memcache_builtin(words[0])) {
+  if (words.empty() || !commands::is_memcache_write(words) ||
+      !commands::is_memcache_builtin(words[0])) {
     return;
   }
   if (words[0].starts_with("gat")) {  // its keys can be too many to copy
@@ -184,31 +185,32 @@ void MemcacheConversation::announce_writes(ByteView bytes, Owner& owner) {
       found_ == Read::too_long || words[0] == "delete" || words[0] == "flush_all";
   const bool only_stores = words[0] == "set" && words.size() > 3 && words[3] == "0";
   std::vector<std::string> keys;
-  add_memcache_keys(words, keys);
+  commands::add_memcache_keys(words, keys);
   for (const std::string& key : keys) {
     owner.write_begins(only_erases ? Verb::erase : only_stores ? Verb::put : Verb::update, key);
   }
 }
 
-bool MemcacheConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
-  return trusted_ && reader_.is_before_request() && wire::read_short_memcache(bytes, request);
+bool MemcacheConversation::read_short(ByteView bytes, ShortRequest& request) const {
+  return trusted_ && reader_.is_before_request() && read_short_memcache(bytes, request);
 }
 
-void MemcacheConversation::answer_short(const wire::ShortRequest& request,
-                                        std::optional<ByteView> found, Bytes& out) {
+void MemcacheConversation::answer_short(const ShortRequest& request, std::optional<ByteView> found,
+                                        Bytes& out) {
   if (found) {
-    append_memcache_value(out, request.key, {.value = *found});
+    commands::append_memcache_value(out, request.key, {.value = *found});
   }
   out += request.gets ? "END\r\n" : "STORED\r\n";
 }
 
-void MemcacheConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& /*owner*/) {
+void MemcacheConversation::run(ByteView bytes, commands::Workspace& items, Bytes& out,
+                               Owner& /*owner*/) {
   if (found_ == Read::passed) {
     return;
   }
   if (found_ == Read::too_many_keys) {
     out += "CLIENT_ERROR line too long: a get takes up to " +
-           std::to_string(wire::memcache_get_line_bytes_max) + " bytes\r\n";
+           std::to_string(memcache_get_line_bytes_max) + " bytes\r\n";
     return;
   }
   words_ = reader_.words(bytes);
@@ -216,18 +218,18 @@ void MemcacheConversation::run(ByteView bytes, Workspace& items, Bytes& out, Own
     out += "ERROR\r\n";
     return;
   }
-  is_silent_ = is_silent(words_);
+  is_silent_ = commands::is_silent(words_);
   words_.resize(words_.size() - (is_silent_ ? 1 : 0));
   if (found_ == Read::too_long) {
     refuse_value(items, out);
   } else if (found_ == Read::bad_length) {
-    out.append(bad_format).append("\r\n");
+    out.append(commands::bad_format).append("\r\n");
   } else if (found_ == Read::bad_data) {
     out += "CLIENT_ERROR bad data chunk\r\n";
   } else if (!trusted_) {
     let_in(words_, reader_.data(bytes), out);
   } else {
-    MemcacheCall call{words_, {}, items, out};
+    commands::MemcacheCall call{words_, {}, items, out};
     run_own(call);
   }
   if (is_silent_) {
@@ -236,7 +238,7 @@ void MemcacheConversation::run(ByteView bytes, Workspace& items, Bytes& out, Own
 }
 
 /// The client wanted to replace the old value, so readers must not get that any more.
-void MemcacheConversation::refuse_value(Workspace& items, Bytes& out) {
+void MemcacheConversation::refuse_value(commands::Workspace& items, Bytes& out) {
   const std::optional<Bytes> key = trusted_ ? key_of_set(words_) : std::nullopt;
   if (key && items.get(*key)) {
     items.erase(*key);
@@ -245,7 +247,7 @@ void MemcacheConversation::refuse_value(Workspace& items, Bytes& out) {
 }
 
 /// The commands about the server and the connection.
-void MemcacheConversation::run_own(MemcacheCall& call) {
+void MemcacheConversation::run_own(commands::MemcacheCall& call) {
   if (call[0] == "stats") {
     stats(call);
   } else if (call[0] == "version") {
@@ -277,8 +279,8 @@ void MemcacheConversation::done() {
 
 void MemcacheConversation::fail(const ReplyView& reply, Bytes& out) {
   if (!is_silent_) {
-    append_memcache_error(reply, out);
+    commands::append_memcache_error(reply, out);
   }
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -6,7 +6,7 @@
 #include "common/dialects/parsers/memcache.h"
 #include "common/store/commands/memcache_commands.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class MemcacheConversation final : public Conversation {
  public:
@@ -27,21 +27,21 @@ class MemcacheConversation final : public Conversation {
   bool is_builtin(ByteView bytes) override;
   bool append_builtin(ByteView bytes, Bytes& out) override;
   void announce_writes(ByteView bytes, Owner& owner) override;
-  void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) override;
+  void run(ByteView bytes, commands::Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;
-  bool read_short(ByteView bytes, wire::ShortRequest& request) const override;
-  void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
+  bool read_short(ByteView bytes, ShortRequest& request) const override;
+  void answer_short(const ShortRequest& request, std::optional<ByteView> found,
                     Bytes& out) override;
   bool shows_flags() const override { return true; }
 
-  void run_own(MemcacheCall& call);
-  void refuse_value(Workspace& items, Bytes& out);
+  void run_own(commands::MemcacheCall& call);
+  void refuse_value(commands::Workspace& items, Bytes& out);
   void let_in(const std::vector<ByteView>& words, ByteView data, Bytes& out);
 
   const Server& server_;
-  wire::MemcacheReader reader_;
-  wire::MemcacheReader::Found found_ = wire::MemcacheReader::Found::partial;
+  MemcacheReader reader_;
+  MemcacheReader::Found found_ = MemcacheReader::Found::partial;
   std::vector<ByteView> words_;  // kept for its capacity
   bool trusted_;
   bool is_silent_ = false;  // the request of this job has `noreply`
@@ -49,4 +49,4 @@ class MemcacheConversation final : public Conversation {
   bool is_first_ = true;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -2,7 +2,7 @@
 // large key costs as much as a small one.
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// What a store adds to Totals::used_bytes for each entry, besides its key and its value.
@@ -19,43 +19,43 @@ std::string_view encoding_of(const Item& item) {
   return item.kind == ItemKind::sorted_set ? "skiplist" : "hashtable";
 }
 
-void object_encoding(Call& call) {
+void object_encoding(commands::Call& call) {
   const std::optional<Item> item = call.items.get(call[2]);
   item ? call.out.bulk(encoding_of(*item)) : call.out.null();
 }
 
 /// Only Quintet has this command. `quintet copy` asks it, because no command of Redis carries
 /// flags.
-void object_flags(Call& call) {
+void object_flags(commands::Call& call) {
   const std::optional<Item> item = call.items.get(call[2]);
   item ? call.out.integer(item->flags) : call.out.null();
 }
 
-void object_refcount(Call& call) {
+void object_refcount(commands::Call& call) {
   call.items.get(call[2]) ? call.out.integer(1) : call.out.null();
 }
 
-void refuse_untracked(Call& call, const char* error) {
+void refuse_untracked(commands::Call& call, const char* error) {
   call.items.get(call[2]) ? call.out.error(error) : call.out.null();
 }
 
-void object_freq(Call& call) {
+void object_freq(commands::Call& call) {
   refuse_untracked(call,
                    "ERR An LFU maxmemory policy is not selected, access frequency not tracked.");
 }
 
-void object_idletime(Call& call) {
+void object_idletime(commands::Call& call) {
   refuse_untracked(call, "ERR idle time not tracked: a read leaves no time in the store");
 }
 
 /// MEMORY USAGE key [SAMPLES count]. The item knows the size of its pages, so it needs no samples.
-void memory_usage(Call& call) {
+void memory_usage(commands::Call& call) {
   for (std::size_t i = 3; i < call.size(); i += 2) {
     if (!call.is(i, "samples") || i + 1 == call.size()) {
-      return call.out.error(syntax_error);
+      return call.out.error(commands::syntax_error);
     }
     if (const std::optional<std::int64_t> count = call.integer(i + 1); !count || *count < 0) {
-      return call.out.error(count ? syntax_error : integer_error);
+      return call.out.error(count ? commands::syntax_error : commands::integer_error);
     }
   }
   const std::optional<Item> item = call.items.get(call[2]);
@@ -72,7 +72,7 @@ void memory_usage(Call& call) {
   call.out.integer(static_cast<std::int64_t>(bytes));
 }
 
-void memory_stats(Call& call) {
+void memory_stats(commands::Call& call) {
   const Totals totals = call.items.totals();
   const auto add = [&call](std::string_view name, std::uint64_t value) {
     call.out.bulk(name);
@@ -86,21 +86,21 @@ void memory_stats(Call& call) {
 
 }  // namespace
 
-std::vector<CommandInfo> object_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> object_commands() {
+  using enum commands::Access;
   return {
       {"object", -2, nullptr, server},
-      {"object|encoding", 3, object_encoding, reads, Keys::one},
-      {"object|flags", 3, object_flags, reads, Keys::one},
-      {"object|freq", 3, object_freq, reads, Keys::one},
+      {"object|encoding", 3, object_encoding, reads, commands::Keys::one},
+      {"object|flags", 3, object_flags, reads, commands::Keys::one},
+      {"object|freq", 3, object_freq, reads, commands::Keys::one},
       {"object|help", 2, help, server},
-      {"object|idletime", 3, object_idletime, reads, Keys::one},
-      {"object|refcount", 3, object_refcount, reads, Keys::one},
+      {"object|idletime", 3, object_idletime, reads, commands::Keys::one},
+      {"object|refcount", 3, object_refcount, reads, commands::Keys::one},
       {"memory", -2, nullptr, server},
       {"memory|help", 2, help, server},
       {"memory|stats", 2, memory_stats, server},
-      {"memory|usage", -3, memory_usage, reads, Keys::one},
+      {"memory|usage", -3, memory_usage, reads, commands::Keys::one},
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

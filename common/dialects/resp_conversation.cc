@@ -8,7 +8,7 @@
 #include "common/dialects/jobs/door_request.h"
 #include "common/wire/text/http_request_line.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 // For ClientActivity::command, where no CommandInfo is at hand.
@@ -23,23 +23,23 @@ bool is_name(ByteView word, std::string_view name) {
 
 /// A script may write keys that it does not declare.
 void announce_command(const std::vector<ByteView>& words, bool is_in_database_0, Owner& owner) {
-  const CommandInfo* const command = command_of(words);
-  if (command == nullptr || !takes(*command, words.size())) {
+  const commands::CommandInfo* const command = command_of(words);
+  if (command == nullptr || !commands::takes(*command, words.size())) {
     return;
   }
-  if (command->access == Access::script && !command->name.ends_with("_ro")) {
+  if (command->access == commands::Access::script && !command->name.ends_with("_ro")) {
     return owner.write_begins(Verb::update, {});
   }
-  if (command->access != Access::writes || command->keys == Keys::none ||
+  if (command->access != commands::Access::writes || command->keys == commands::Keys::none ||
       (!is_in_database_0 && command->name != "flushall")) {
     return;
   }
-  if (command->keys == Keys::every) {
+  if (command->keys == commands::Keys::every) {
     return owner.write_begins(Verb::erase, {});
   }
   const bool only_stores = command->name == "mset" || (command->name == "set" && words.size() == 3);
   const Verb verb = only_stores ? Verb::put : command->name == "del" ? Verb::erase : Verb::update;
-  const auto [first, last, step] = key_positions(command->keys);
+  const auto [first, last, step] = commands::key_positions(command->keys);
   for (int i = first; i < std::ssize(words) && (last < 0 || i <= last); i += step) {
     owner.write_begins(verb, words[static_cast<std::size_t>(i)]);
   }
@@ -78,9 +78,8 @@ void RespConversation::publish_activity() const {
 // --- requests ------------------------------------------------------------------------------------
 
 Conversation::Found RespConversation::look(ByteView bytes, Bytes& out) {
-  using enum wire::RespReader::Found;
-  const wire::RespLimits limits =
-      client_.trusted ? wire::resp_limits_of_clients : wire::resp_limits_of_strangers;
+  using enum RespReader::Found;
+  const RespLimits limits = client_.trusted ? resp_limits_of_clients : resp_limits_of_strangers;
   const auto found = reader_.look(bytes, limits);
   if (found == broken) {
     wire::RespWriter{out}.error("ERR Protocol error: " + std::string{reader_.why()});
@@ -106,7 +105,7 @@ std::uint64_t RespConversation::seed() const {
 }
 
 void RespConversation::refuse_long_request(Bytes& out) {
-  static_assert(wire::resp_limits_of_clients.bytes == 33554432);
+  static_assert(resp_limits_of_clients.bytes == 33554432);
   wire::RespWriter{out}.error("ERR a request has up to 33554432 bytes (32 MiB)");
   if (queue_) {
     queue_->spoiled = true;
@@ -130,8 +129,8 @@ bool RespConversation::is_builtin(ByteView bytes) {
   if (queue_) {
     return queue_->is_builtin;
   }
-  command_ = builtin_commands().find(words[0]);
-  return command_ != nullptr && takes(*command_, words.size());
+  command_ = commands::builtin_commands().find(words[0]);
+  return command_ != nullptr && commands::takes(*command_, words.size());
 }
 
 bool RespConversation::is_pipelined_job(ByteView bytes) {
@@ -143,7 +142,8 @@ bool RespConversation::is_pipelined_job(ByteView bytes) {
     return queue_->may_be_pipelined;
   }
   command_ = command_of(words);
-  return command_ != nullptr && takes(*command_, words.size()) && runs_like_script(*command_);
+  return command_ != nullptr && commands::takes(*command_, words.size()) &&
+         runs_like_script(*command_);
 }
 
 /// MULTI and the commands behind it only fill the transaction's queue.
@@ -155,15 +155,16 @@ bool RespConversation::may_run_ahead(ByteView bytes) {
 
 bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
   if (!queue_) {
-    const CommandInfo& command = *command_;
+    const commands::CommandInfo& command = *command_;
     client_.activity->command.set(&command.name);
-    const bool may_draw = command.keys == Keys::every || command.keys == Keys::a_set ||
-                          command.access == Access::script;
+    const bool may_draw = command.keys == commands::Keys::every ||
+                          command.keys == commands::Keys::a_set ||
+                          command.access == commands::Access::script;
     begin_request(out, {.dialect = static_cast<Dialect>(client_.version),
                         .database = client_.database,
                         .seed = may_draw ? seed() : 0});
     append_words(out, reader_.words(bytes));
-    return command.access == Access::writes;
+    return command.access == commands::Access::writes;
   }
   client_.activity->command.set(&name_of_exec);
   begin_request(out, multi_request());
@@ -190,19 +191,19 @@ void RespConversation::announce_writes(ByteView bytes, Owner& owner) {
 }
 
 bool RespConversation::make_job(const Request& request, Job& job) {
-  job.run = [this, request](Workspace& items, Bytes& answer) {
+  job.run = [this, request](commands::Workspace& items, Bytes& answer) {
     run_at_door(request, items, answer, client_, server_);
   };
   return describe_request(request, job);
 }
 
-bool RespConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
+bool RespConversation::read_short(ByteView bytes, ShortRequest& request) const {
   return !queue_ && !listener_ && client_.trusted && client_.database == 0 &&
-         !reader_.has_begun() && wire::read_short_resp(bytes, request);
+         !reader_.has_begun() && read_short_resp(bytes, request);
 }
 
-void RespConversation::answer_short(const wire::ShortRequest& request,
-                                    std::optional<ByteView> found, Bytes& out) {
+void RespConversation::answer_short(const ShortRequest& request, std::optional<ByteView> found,
+                                    Bytes& out) {
   wire::RespWriter writer{out, client_.version};
   client_.activity->command.set(request.gets ? &name_of_get : &name_of_set);
   if (!request.gets) {
@@ -224,16 +225,16 @@ void RespConversation::describe(ByteView bytes, Job& job) {
     job.may_share = !queue_->reads_revision;
     return;
   }
-  const CommandInfo* const command = words.size() < 3 ? nullptr : command_of(words);
+  const commands::CommandInfo* const command = words.size() < 3 ? nullptr : command_of(words);
   if (command != nullptr && client_.trusted && !is_confined()) {
     job.may_share = runs_like_script(*command);
-    job.is_long_command =
-        builtin_commands().find(words[0]) != nullptr && takes(*command, words.size());
+    job.is_long_command = commands::builtin_commands().find(words[0]) != nullptr &&
+                          commands::takes(*command, words.size());
     describe_command(*command, words, job);
   }
 }
 
-void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) {
+void RespConversation::run(ByteView bytes, commands::Workspace& items, Bytes& out, Owner& owner) {
   const std::vector<ByteView>& words = reader_.words(bytes);
   after_ = After::nothing;
   if (reader_.is_too_long()) {
@@ -242,7 +243,7 @@ void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& 
   if (words.empty()) {
     return;  // an empty line
   }
-  const CommandInfo* const command = command_of(words);
+  const commands::CommandInfo* const command = command_of(words);
   client_.activity->command.set(command == nullptr ? nullptr : &command->name);
   wire::RespWriter writer{out, client_.version};
   DoorCall call{{words, items, writer}, client_, server_};
@@ -251,7 +252,7 @@ void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& 
   if (!may) {
     writer.error("NOAUTH Authentication required.");
   } else if (!run_listener(call, owner) && !run_own(call)) {
-    commands::call(call);
+    dialects::call(call);
   }
   if (listener_ && (after_ == After::reset || (client_.leaves && call.is(0, "quit")))) {
     listener_->leave(std::exchange(out, {}), client_.version, server_.channels, owner);
@@ -298,7 +299,7 @@ void RespConversation::fail(const ReplyView& reply, Bytes& out) {
     undo_queue();
     end_queue();
   }
-  append_resp_error(reply, out);
+  commands::append_resp_error(reply, out);
 }
 
 // --- waiting for changes -------------------------------------------------------------------------
@@ -309,8 +310,8 @@ bool RespConversation::is_confined() const {
 
 /// Whether the request was the listener's. Those read no key, so they never lose a conflict.
 bool RespConversation::run_listener(DoorCall& call, Owner& owner) {
-  const CommandInfo* const command = queue_ ? nullptr : command_of(call.words);
-  if (command == nullptr || !takes(*command, call.size())) {
+  const commands::CommandInfo* const command = queue_ ? nullptr : command_of(call.words);
+  if (command == nullptr || !commands::takes(*command, call.size())) {
     return false;
   }
   if (is_confined() && Listener::answers_as_subscriber(command->name, call)) {
@@ -382,10 +383,10 @@ void RespConversation::enqueue(DoorCall& call) {
   for (const ByteView word : call.words) {
     bytes += word_overhead_bytes + word.size();
   }
-  const CommandInfo* const command = command_of(call.words);
-  if (command == nullptr || !takes(*command, call.size())) {
+  const commands::CommandInfo* const command = command_of(call.words);
+  if (command == nullptr || !commands::takes(*command, call.size())) {
     queue.spoiled = true;
-    return commands::call(call);  // it says what is wrong
+    return dialects::call(call);  // it says what is wrong
   }
   if (queue.bytes + bytes > queue_bytes_max) {
     queue.spoiled = true;
@@ -393,15 +394,16 @@ void RespConversation::enqueue(DoorCall& call) {
   }
   ++queue.count;
   queue.bytes += bytes;
-  queue.is_builtin = queue.is_builtin && builtin_commands().find(command->name) != nullptr;
+  queue.is_builtin =
+      queue.is_builtin && commands::builtin_commands().find(command->name) != nullptr;
   queue.may_be_pipelined = queue.may_be_pipelined && may_be_pipelined(*command);
   queue.reads_revision = queue.reads_revision || reads_revision(*command);
-  queue.writes = queue.writes || command->access == Access::writes;
+  queue.writes = queue.writes || command->access == commands::Access::writes;
   append_words(queue.commands, call.words);
   call.out.simple("QUEUED");
 }
 
-void RespConversation::watch(Call& call) {
+void RespConversation::watch(commands::Call& call) {
   if (queue_) {
     return call.out.error("ERR WATCH inside MULTI is not allowed");
   }
@@ -469,4 +471,4 @@ Request RespConversation::multi_request() const {
   return request;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -13,7 +13,7 @@
 #include "common/dialects/parsers/resp.h"
 #include "common/store/commands/request.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class Listener;
 
@@ -59,11 +59,11 @@ class RespConversation final : public Conversation {
   bool make_job(const Request& request, Job& job) override;
   bool may_run_ahead(ByteView bytes) override;
   void describe(ByteView bytes, Job& job) override;
-  void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) override;
+  void run(ByteView bytes, commands::Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;
-  bool read_short(ByteView bytes, wire::ShortRequest& request) const override;
-  void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
+  bool read_short(ByteView bytes, ShortRequest& request) const override;
+  void answer_short(const ShortRequest& request, std::optional<ByteView> found,
                     Bytes& out) override;
   bool shows_flags() const override { return false; }
   Listening listen(Bytes& out, Owner& owner, Urgency urgency) override;
@@ -78,15 +78,16 @@ class RespConversation final : public Conversation {
   bool run_listener(DoorCall& call, Owner& owner);
   bool run_own(DoorCall& call);
   void enqueue(DoorCall& call);
-  void watch(Call& call);
+  void watch(commands::Call& call);
   void end_queue();
   void undo_queue();
   void exec(DoorCall& call);
 
   const Server& server_;
   Client client_;
-  wire::RespReader reader_;
-  const CommandInfo* command_ = nullptr;  // what is_builtin() or is_pipelined_job() has found
+  RespReader reader_;
+  const commands::CommandInfo* command_ =
+      nullptr;  // what is_builtin() or is_pipelined_job() has found
   std::unique_ptr<Queue> queue_;
   std::unique_ptr<Listener> listener_;  // while the client waits for changes
   Watched watched_;
@@ -95,4 +96,4 @@ class RespConversation final : public Conversation {
   After after_ = After::nothing;  // what this run changes once it is done
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

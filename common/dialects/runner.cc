@@ -10,7 +10,7 @@
 #include "common/store/commands/replay.h"
 #include "common/store/store.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr ReplyView too_much_read{.status = Status::bad_request,
@@ -21,7 +21,7 @@ constexpr ReplyView too_much_viewed{
     .value = {},
     .why = "one request touches at most 256 MiB of values and pages: do less at once"};
 constexpr ReplyView too_much_written{
-    .status = Status::bad_request, .value = {}, .why = why_too_much_is_written};
+    .status = Status::bad_request, .value = {}, .why = commands::why_too_much_is_written};
 constexpr ReplyView too_late = ReplyView::failure(Status::conflict, FailureReason::waited_too_long);
 static_assert(Runner::job_time_max == std::chrono::seconds{10});
 
@@ -30,10 +30,10 @@ struct RunCost {
   bool has_written = false;
 };
 
-RunCost run_once(Job& job, Workspace& items, Duration utc) {
+RunCost run_once(Job& job, commands::Workspace& items, Duration utc) {
   job.answer.clear();
   job.failure.reset();
-  Budget budget = Budget::of_front_door();
+  commands::Budget budget = commands::Budget::of_front_door();
   items.begin(budget, job.database, job.seed);
   items.refine_time(utc);
   job.run(items, job.answer);
@@ -47,7 +47,7 @@ RunCost run_once(Job& job, Workspace& items, Duration utc) {
 
 /// As run_once(), and ends the job's part of the workspace's recording. A job that has failed or
 /// has changed nothing leaves no commands there.
-RunCost run_and_mark(Job& job, Workspace& items, Duration utc) {
+RunCost run_and_mark(Job& job, commands::Workspace& items, Duration utc) {
   Bytes* const recording = items.recording();
   const std::size_t recorded_bytes = recording != nullptr ? recording->size() : 0;
   const Revision revision = items.revision();
@@ -55,7 +55,7 @@ RunCost run_and_mark(Job& job, Workspace& items, Duration utc) {
   if (recording != nullptr && items.revision() == revision) {
     recording->resize(recorded_bytes);
   } else if (recording != nullptr) {
-    record_end_of_job(*recording);
+    commands::record_end_of_job(*recording);
   }
   return cost;
 }
@@ -158,7 +158,7 @@ Service::Work Runner::work_of(Job& job) {
     if (basis.script_bytes_max == 0) {  // a cache has set it already
       basis.script_bytes_max = script_bytes_max_for(basis.memory_max);
     }
-    Workspace items{store, basis, Workspace::Location::door};
+    commands::Workspace items{store, basis, commands::Workspace::Location::door};
     run_once(job, items, clock_.reserve(1, loop_.utc(), basis.time().utc_ms(), {}));
     changes = items.take_changes();
     if (job.failure && job.failure->reason == FailureReason::store_is_full) {
@@ -260,7 +260,8 @@ bool Runner::advance(GroupIterator group) {
     ReplyView reply;
     if (service_.gives_views() && group->items->bytes() > ViewedItems::bytes_max) {
       reply = too_much_viewed;
-    } else if (!service_.gives_views() && group->items->bytes() > Budget::read_bytes_max) {
+    } else if (!service_.gives_views() &&
+               group->items->bytes() > commands::Budget::read_bytes_max) {
       reply = too_much_read;
     } else if (group->command.value.size() > program_bytes_max) {
       if (group->jobs.size() == 1 && run_alone(*group->jobs.front())) {
@@ -328,16 +329,16 @@ Duration Runner::time_of_run(Group& group, const Basis& basis) {
 std::optional<Changes> Runner::run_jobs(Group& group) {
   Basis basis = group.items->begin_run();
   basis.script_bytes_max = script_bytes_max_;
-  Workspace items{*group.items, basis, Workspace::Location::door};
+  commands::Workspace items{*group.items, basis, commands::Workspace::Location::door};
   group.recording.clear();
   if (service_.gives_views() && service_.store_level() >= third_feature_level) {
     items.record_in(&group.recording);
   }
   const bool records_all_jobs = service_.store_level() >= fourth_feature_level;
   group.may_choose_commands = records_all_jobs && !group.needs_writes;
-  CommitSize commit_size{group.items->guard_bytes(),
-                         {.may_hold_commands = items.recording() != nullptr,
-                          .is_of_one_command = group.jobs.front()->is_long_command}};
+  commands::CommitSize commit_size{group.items->guard_bytes(),
+                                   {.may_hold_commands = items.recording() != nullptr,
+                                    .is_of_one_command = group.jobs.front()->is_long_command}};
   if (service_.gives_views()) {  // any other service may offer to run a large job alone
     items.count_commit_in(&commit_size);
   }
@@ -422,12 +423,12 @@ bool Runner::plan(Group& group) {
 /// bytes, such as the intersection of large sets, sends its writes.
 bool Runner::prefers_commands(const Group& group, const Changes& changes) {
   constexpr std::size_t frame_bytes = 12;  // the length of the commands, and the hash of the writes
-  constexpr std::uint64_t little_work = Budget::work_max / 64;
+  constexpr std::uint64_t little_work = commands::Budget::work_max / 64;
   constexpr std::uint64_t work_of_a_sent_byte = 16;
   if (!group.may_choose_commands || group.recording.empty()) {
     return false;
   }
-  const std::size_t write_bytes = replaced_bytes_of(changes);
+  const std::size_t write_bytes = commands::replaced_bytes_of(changes);
   const std::size_t command_bytes = frame_bytes + group.recording.size();
   return command_bytes < write_bytes && group.recording.size() <= program_bytes_max &&
          group.work <= little_work + work_of_a_sent_byte * (write_bytes - command_bytes);
@@ -444,7 +445,7 @@ void Runner::plan_command(Group& group, Program program) const {
   }
   if (group.has_chosen_commands || (group.command.value.size() > loop_.replay_above_bytes &&
                                     !group.recording.empty() && !program.changes.empty())) {
-    replace_writes(program, group.recording);
+    commands::replace_writes(program, group.recording);
     free_bytes(group.command.value);
     append_program(group.command.value, program);
   }
@@ -520,4 +521,4 @@ bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
   return true;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -37,13 +37,13 @@
 #include "common/kv/service.h"
 #include "common/store/commands/workspace.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class Runner {
  public:
   static constexpr std::size_t jobs_together_max = program_steps_max;
   /// Jobs that have collected run together until they have done so much work.
-  static constexpr std::uint64_t work_together_enough = Budget::work_max / 4;
+  static constexpr std::uint64_t work_together_enough = commands::Budget::work_max / 4;
   /// The jobs of a pipeline run together until their answers have this size.
   static constexpr std::size_t answer_bytes_enough = 256 * 1024;
   /// An older job enters no further line, because it would wait for younger jobs there.
@@ -142,4 +142,4 @@ class Runner {
   std::array<std::uint64_t, 256> writers_{};
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

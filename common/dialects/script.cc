@@ -15,7 +15,7 @@
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr unsigned lists = 256;
@@ -25,7 +25,7 @@ constexpr std::uint64_t entry_bytes = 120;
 /// A list of scripts. Its stored form has the name and the size of each one, oldest first.
 class ScriptList {
  public:
-  ScriptList(Workspace& items, ScriptSource source, std::uint8_t number)
+  ScriptList(commands::Workspace& items, ScriptSource source, std::uint8_t number)
       : items_(items), key_(script_list_key(source, number)) {
     for (ByteView rest = items.find(key_).stored.value_or("");
          const std::optional<ByteView> name = read_string(rest);) {
@@ -72,7 +72,7 @@ class ScriptList {
     std::uint64_t bytes;
   };
 
-  Workspace& items_;
+  commands::Workspace& items_;
   const Bytes key_;
   std::vector<Listed> scripts_;
   std::uint64_t bytes_ = 0;
@@ -82,7 +82,7 @@ class ScriptList {
 ///
 /// The total is a little old, because other requests add scripts meanwhile. Old data or a lowered
 /// limit can also leave far too much. So each new script frees up to twice its size.
-void make_space(Workspace& items, std::uint8_t first, std::uint64_t bytes) {
+void make_space(commands::Workspace& items, std::uint8_t first, std::uint64_t bytes) {
   const std::uint64_t limit = items.basis().script_bytes_max;
   const std::uint64_t total = limit == 0 ? 0 : items.totals().script_bytes + bytes;
   std::uint64_t excess = std::min(total - std::min(total, limit), 2 * bytes);
@@ -115,14 +115,14 @@ std::string sha1_of(ByteView text) {
   return name;
 }
 
-std::optional<ByteView> find_script(Workspace& items, ByteView name) {
+std::optional<ByteView> find_script(commands::Workspace& items, ByteView name) {
   const bool is_name = name.size() == std::size_t{2} * SHA_DIGEST_LENGTH;
   const std::optional<ByteView> found =
       is_name ? items.find(script_key(name)).stored : std::nullopt;
   return found ? std::optional{item_of(*found).value} : std::nullopt;
 }
 
-void keep_script(Workspace& items, ScriptSource source, ByteView name, ByteView text) {
+void keep_script(commands::Workspace& items, ScriptSource source, ByteView name, ByteView text) {
   if (text.size() > value_bytes_max) {
     return;
   }
@@ -153,4 +153,4 @@ void keep_script(Workspace& items, ScriptSource source, ByteView name, ByteView 
   items.write(script_key(name), stored({.value = text}));
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

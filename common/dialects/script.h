@@ -12,7 +12,7 @@
 #include "common/core/bytes.h"
 #include "common/store/commands/workspace.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// The limits of a run, besides those of every request (budget.h).
 inline constexpr int script_steps_max = 20'000'000;  // of Lua's machine: about 0.2 s
@@ -28,9 +28,9 @@ inline constexpr std::size_t list_scripts_max = 32;
 inline constexpr std::size_t list_bytes_max = 256 * 1024;
 
 /// Valid during this run of the request.
-std::optional<ByteView> find_script(Workspace& items, ByteView name);
+std::optional<ByteView> find_script(commands::Workspace& items, ByteView name);
 /// Drops other scripts to stay within Basis::script_bytes_max, the texts of EVAL first. A text of
 /// EVAL that is loaded later becomes a loaded script.
-void keep_script(Workspace& items, ScriptSource source, ByteView name, ByteView text);
+void keep_script(commands::Workspace& items, ScriptSource source, ByteView name, ByteView text);
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

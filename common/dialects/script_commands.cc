@@ -5,7 +5,7 @@
 #include "common/dialects/lua/lua_machine.h"
 #include "common/dialects/script.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr std::size_t foreseen_keys_max = 256;
@@ -91,7 +91,7 @@ bool learn_script(DoorCall& call, ScriptSource source, const std::string& name, 
 std::optional<std::size_t> read_key_count(DoorCall& call) {
   const std::optional<std::int64_t> count = call.integer(2);
   if (!count) {
-    call.out.error(integer_error);
+    call.out.error(commands::integer_error);
   } else if (*count < 0) {
     call.out.error("ERR Number of keys can't be negative");
   } else if (static_cast<std::size_t>(*count) > call.size() - 3) {
@@ -136,7 +136,7 @@ void evalsha(DoorCall& call) {
   if (!key_count) {
     return;
   }
-  const std::string name = in_small_letters(call[1]);
+  const std::string name = commands::in_small_letters(call[1]);
   const std::optional<ByteView> text = find_script(call.items, name);
   if (!text) {
     return call.out.error("NOSCRIPT No matching script. Please use EVAL.");
@@ -157,13 +157,13 @@ void script_load(DoorCall& call) {
 void script_exists(DoorCall& call) {
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    call.out.integer(find_script(call.items, in_small_letters(call[i])) ? 1 : 0);
+    call.out.integer(find_script(call.items, commands::in_small_letters(call[i])) ? 1 : 0);
   }
 }
 
 void script_flush(DoorCall& call) {
   if (call.size() > 3) {
-    return call.out.error(syntax_error);
+    return call.out.error(commands::syntax_error);
   }
   call.items.flush(all_scripts);
   call.out.ok();
@@ -176,20 +176,21 @@ void script_kill(DoorCall& call) {
 
 }  // namespace
 
-std::vector<CommandInfo> script_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> script_commands() {
+  using enum commands::Access;
   return {
-      {"eval", -3, at_door<eval>, script, Keys::counted},
-      {"evalsha", -3, at_door<evalsha>, script, Keys::counted},
-      {"eval_ro", -3, at_door<eval>, script, Keys::counted},
-      {"evalsha_ro", -3, at_door<evalsha>, script, Keys::counted},
+      {"eval", -3, at_door<eval>, script, commands::Keys::counted},
+      {"evalsha", -3, at_door<evalsha>, script, commands::Keys::counted},
+      {"eval_ro", -3, at_door<eval>, script, commands::Keys::counted},
+      {"evalsha_ro", -3, at_door<evalsha>, script, commands::Keys::counted},
       {"script", -2, nullptr, server},
       {"script|exists", -3, at_door<script_exists>, connection},
-      {"script|flush", -2, at_door<script_flush>, connection, Keys::none, flush_options},
+      {"script|flush", -2, at_door<script_flush>, connection, commands::Keys::none,
+       commands::flush_options},
       {"script|help", 2, help, server},
       {"script|kill", 2, at_door<script_kill>, connection},
       {"script|load", 3, at_door<script_load>, connection},
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

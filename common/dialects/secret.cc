@@ -7,7 +7,7 @@
 
 #include "common/core/secret_text.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 using Digest = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
@@ -30,4 +30,4 @@ bool same_secret(ByteView guess, ByteView secret) {
   return is_same;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

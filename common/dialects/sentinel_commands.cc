@@ -7,7 +7,7 @@
 #include "common/core/number_text.h"
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 using Offer = ServerHealth::Offer;
@@ -178,8 +178,8 @@ ClientVantage vantage_of(const DoorCall& call) {
           .reached_host = std::string{host}};
 }
 
-std::vector<CommandInfo> sentinel_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> sentinel_commands() {
+  using enum commands::Access;
   return {
       {"role", 1, at_door<answer_role>, connection},
       {"sentinel", -2, nullptr, server},
@@ -195,4 +195,4 @@ std::vector<CommandInfo> sentinel_commands() {
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -1,12 +1,12 @@
 #include "common/core/number_text.h"
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 void ping(DoorCall& call) {
   if (call.size() > 2) {
-    return call.out.error(wrong_count_error("ping"));
+    return call.out.error(commands::wrong_count_error("ping"));
   }
   if (call.server.is_out.load(std::memory_order_relaxed)) [[unlikely]] {
     if (const ServerHealth health = call.server.health(); health.is_out) {
@@ -20,7 +20,7 @@ void ping(DoorCall& call) {
   }
 }
 
-void echo(Call& call) {
+void echo(commands::Call& call) {
   call.out.bulk(call[1]);
 }
 
@@ -43,7 +43,7 @@ bool lets_in(DoorCall& call, ByteView user, ByteView password) {
 
 void auth(DoorCall& call) {
   if (call.size() > 3) {
-    return call.out.error(syntax_error);
+    return call.out.error(commands::syntax_error);
   }
   if (call.size() == 2 && call.server.password.empty()) {
     return call.out.error(
@@ -118,10 +118,10 @@ void hello(DoorCall& call) {
 void select(DoorCall& call) {
   const std::optional<std::int64_t> number = call.integer(1);
   if (!number) {
-    call.out.error(integer_error);
+    call.out.error(commands::integer_error);
   } else if (*number < 0 || *number >= databases) {
     call.out.error(*number == static_cast<std::int32_t>(*number) ? "ERR DB index is out of range"
-                                                                 : integer_error);
+                                                                 : commands::integer_error);
   } else {
     call.client.database = static_cast<unsigned>(*number);
     call.client.is_listed = false;
@@ -131,7 +131,7 @@ void select(DoorCall& call) {
 }
 
 /// See jobs/job_clock.h.
-void time(Call& call) {
+void time(commands::Call& call) {
   const std::chrono::microseconds utc = call.items.utc();
   call.out.array(2);
   call.out.bulk(std::to_string(utc.count() / 1'000'000));
@@ -139,14 +139,14 @@ void time(Call& call) {
 }
 
 /// The conversation executes these commands itself. They come here only where they are not allowed.
-void out_of_place(Call& call) {
-  call.out.error("ERR " + in_small_letters(call[0]) + " has no place here");
+void out_of_place(commands::Call& call) {
+  call.out.error("ERR " + commands::in_small_letters(call[0]) + " has no place here");
 }
 
 }  // namespace
 
-std::vector<CommandInfo> server_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> server_commands() {
+  using enum commands::Access;
   return {
       {"ping", -1, at_door<ping>, server},
       {"echo", 2, echo, server},
@@ -158,10 +158,10 @@ std::vector<CommandInfo> server_commands() {
       {"multi", 1, out_of_place, connection},
       {"exec", 1, out_of_place, connection},
       {"discard", 1, out_of_place, connection},
-      {"watch", -2, out_of_place, connection, Keys::all},
+      {"watch", -2, out_of_place, connection, commands::Keys::all},
       {"unwatch", 1, out_of_place, connection},
       {"reset", 1, out_of_place, connection},
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -7,10 +7,10 @@
 #include "common/dialects/command_table.h"
 #include "common/store/commands/glob.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
-bool is_subcommand(const CommandInfo& command) {
+bool is_subcommand(const commands::CommandInfo& command) {
   return command.name.contains('|');
 }
 
@@ -19,30 +19,30 @@ std::size_t main_command_count() {
          static_cast<std::size_t>(std::ranges::count_if(all_commands(), is_subcommand));
 }
 
-std::vector<std::string_view> flags_of(const CommandInfo& command) {
+std::vector<std::string_view> flags_of(const commands::CommandInfo& command) {
   switch (command.access) {
-    case Access::reads:
+    case commands::Access::reads:
       return {"readonly"};
-    case Access::writes:
-      return {command.keys == Keys::none ? "pubsub" : "write"};
-    case Access::connection:
+    case commands::Access::writes:
+      return {command.keys == commands::Keys::none ? "pubsub" : "write"};
+    case commands::Access::connection:
       return {"noscript"};
-    case Access::script:
+    case commands::Access::script:
       return {"noscript", "movablekeys"};
-    case Access::server:
+    case commands::Access::server:
       break;
   }
   return {};
 }
 
 /// The keys of a subcommand come after its name.
-std::array<int, 3> key_positions_of(const CommandInfo& command) {
-  const auto [first, last, step] = key_positions(command.keys);
+std::array<int, 3> key_positions_of(const commands::CommandInfo& command) {
+  const auto [first, last, step] = commands::key_positions(command.keys);
   const int shift = is_subcommand(command) && step != 0 ? 1 : 0;
   return {first + shift, last + shift, step};
 }
 
-void describe(wire::RespWriter& out, const CommandInfo& command) {
+void describe(wire::RespWriter& out, const commands::CommandInfo& command) {
   out.array(10);
   out.bulk(command.name);
   out.integer(command.words);
@@ -57,29 +57,29 @@ void describe(wire::RespWriter& out, const CommandInfo& command) {
   out.array(0);  // categories of access control
   out.array(0);  // tips
   out.array(0);  // specifications of keys
-  const std::vector<const CommandInfo*> subcommands = subcommands_of(command.name);
+  const std::vector<const commands::CommandInfo*> subcommands = subcommands_of(command.name);
   out.array(subcommands.size());
-  for (const CommandInfo* const subcommand : subcommands) {
+  for (const commands::CommandInfo* const subcommand : subcommands) {
     describe(out, *subcommand);
   }
 }
 
-void describe_all(Call& call) {
+void describe_all(commands::Call& call) {
   call.out.array(main_command_count());
-  for (const CommandInfo& command : all_commands()) {
+  for (const commands::CommandInfo& command : all_commands()) {
     if (!is_subcommand(command)) {
       describe(call.out, command);
     }
   }
 }
 
-void command_info(Call& call) {
+void command_info(commands::Call& call) {
   if (call.size() == 2) {
     return describe_all(call);
   }
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    const CommandInfo* const command = command_named(call[i]);
+    const commands::CommandInfo* const command = command_named(call[i]);
     if (command == nullptr) {
       call.out.null();
     } else if (call.items.budget().answer(call.out.out().size())) {
@@ -88,24 +88,24 @@ void command_info(Call& call) {
   }
 }
 
-void command_count(Call& call) {
+void command_count(commands::Call& call) {
   call.out.integer(static_cast<std::int64_t>(main_command_count()));
 }
 
 /// COMMAND LIST [FILTERBY PATTERN pattern | FILTERBY MODULE name]
-void command_list(Call& call) {
+void command_list(commands::Call& call) {
   const bool has_filter = call.size() == 5 && call.is(2, "filterby");
   if (has_filter && call.is(3, "aclcat")) {
     return call.out.error("ERR commands have no categories: there are no access control lists");
   }
   if (call.size() > 2 && !(has_filter && (call.is(3, "pattern") || call.is(3, "module")))) {
-    return call.out.error(syntax_error);
+    return call.out.error(commands::syntax_error);
   }
-  const std::string pattern = has_filter ? in_small_letters(call[4]) : "*";
+  const std::string pattern = has_filter ? commands::in_small_letters(call[4]) : "*";
   std::vector<std::string_view> names;
   if (!has_filter || !call.is(3, "module")) {
-    for (const CommandInfo& command : all_commands()) {
-      if (matches_glob(pattern, command.name, call.items.budget())) {
+    for (const commands::CommandInfo& command : all_commands()) {
+      if (commands::matches_glob(pattern, command.name, call.items.budget())) {
         names.push_back(command.name);
       }
     }
@@ -117,8 +117,9 @@ void command_list(Call& call) {
 }
 
 /// The command has keys, and takes so many words.
-std::vector<ByteView> keys_among(const std::vector<ByteView>& words, const CommandInfo& command) {
-  if (command.keys == Keys::counted) {
+std::vector<ByteView> keys_among(const std::vector<ByteView>& words,
+                                 const commands::CommandInfo& command) {
+  if (command.keys == commands::Keys::counted) {
     const std::size_t count = wire::integer_of<std::size_t>(words[2]).value_or(0);
     const auto first = words.begin() + 3;
     return {first, first + static_cast<std::ptrdiff_t>(count <= words.size() - 3 ? count : 0)};
@@ -132,16 +133,16 @@ std::vector<ByteView> keys_among(const std::vector<ByteView>& words, const Comma
   return keys;
 }
 
-void command_getkeys(Call& call) {
+void command_getkeys(commands::Call& call) {
   const std::vector<ByteView> words{call.words.begin() + 2, call.words.end()};
-  const CommandInfo* const command = command_of(words);
+  const commands::CommandInfo* const command = command_of(words);
   if (command == nullptr) {
     return call.out.error("ERR Invalid command specified");
   }
-  if (command->keys == Keys::none || command->keys == Keys::every) {
+  if (command->keys == commands::Keys::none || command->keys == commands::Keys::every) {
     return call.out.error("ERR The command has no key arguments");
   }
-  if (!takes(*command, words.size())) {
+  if (!commands::takes(*command, words.size())) {
     return call.out.error("ERR Invalid number of arguments specified for command");
   }
   const std::vector<ByteView> keys = keys_among(words, *command);
@@ -153,11 +154,12 @@ void command_getkeys(Call& call) {
 
 }  // namespace
 
-void help(Call& call) {
+void help(commands::Call& call) {
   const PlainLocale locale;
-  const std::vector<const CommandInfo*> subcommands = subcommands_of(in_small_letters(call[0]));
+  const std::vector<const commands::CommandInfo*> subcommands =
+      subcommands_of(commands::in_small_letters(call[0]));
   call.out.array(subcommands.size());
-  for (const CommandInfo* const subcommand : subcommands) {
+  for (const commands::CommandInfo* const subcommand : subcommands) {
     std::string line;
     for (const char letter : subcommand->name) {
       line += letter == '|' ? ' ' : static_cast<char>(std::toupper(letter));
@@ -166,8 +168,8 @@ void help(Call& call) {
   }
 }
 
-std::vector<CommandInfo> table_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> table_commands() {
+  using enum commands::Access;
   return {
       {"command", -1, describe_all, server},
       {"command|count", 2, command_count, server},
@@ -179,4 +181,4 @@ std::vector<CommandInfo> table_commands() {
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

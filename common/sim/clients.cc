@@ -265,7 +265,7 @@ void Clients::record_end(const Client& client, Status status, const std::string&
   const bool batch = client.command.verb == Verb::batch;
   const std::size_t count = batch ? client.command.writes.size() : 1;
   for (std::size_t i = 0; i < count; ++i) {
-    Operation& operation = history_[client.operation + i];
+    checker::Operation& operation = history_[client.operation + i];
     operation.returned = world_.now();
     // A batch's conflict doesn't say whether the guarded key had another value or was absent, and
     // the history's `conflict` would claim one of the two. So record the batch as aborted, which

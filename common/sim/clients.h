@@ -55,7 +55,7 @@ class Clients {
   /// True when all operations have ended, and every client has read every key after the last fault.
   /// In a scenario with an end time, the clients are never done.
   bool done() const { return unfinished_clients_ == 0; }
-  const std::vector<Operation>& history() const { return history_; }
+  const std::vector<checker::Operation>& history() const { return history_; }
   /// Returns how many operations of the load have not begun.
   std::uint64_t operations_left() const;
 
@@ -123,7 +123,7 @@ class Clients {
   /// For each key, the value that a read returned last. The next compare-and-set of the key uses it
   /// as its expected value.
   std::vector<std::string> last_seen_;
-  std::vector<Operation> history_;
+  std::vector<checker::Operation> history_;
   std::size_t unfinished_clients_ = 0;
   std::optional<Instant> calm_since_;
   std::optional<Duration> within_;

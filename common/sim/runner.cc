@@ -231,10 +231,10 @@ Report Runner::run_one(const DrawnRun& run, std::uint64_t seed, const std::strin
 }
 
 /// Writes the history for `quintet check`. Returns false if the file can't be written.
-bool write_history(const std::string& folder, const std::vector<Operation>& history) {
+bool write_history(const std::string& folder, const std::vector<checker::Operation>& history) {
   Bytes lines;
-  for (const Operation& operation : history) {
-    append_json(lines, operation);
+  for (const checker::Operation& operation : history) {
+    checker::append_json(lines, operation);
   }
   std::ofstream file{folder + "/history.jsonl"};
   file << lines << std::flush;

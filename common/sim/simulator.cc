@@ -139,11 +139,12 @@ void plan_calm(const Scenario& scenario, World& world) {
 
 /// Returns the history after a restore that ended at `restored`. The restore may have lost any
 /// earlier write, so the earlier answers prove nothing.
-std::vector<Operation> after_restore(std::vector<Operation> history, Instant restored) {
-  for (Operation& operation : history) {
+std::vector<checker::Operation> after_restore(std::vector<checker::Operation> history,
+                                              Instant restored) {
+  for (checker::Operation& operation : history) {
     if (operation.call < restored) {
       operation.result = Status::unknown;
-      operation.returned = never_returned;
+      operation.returned = checker::never_returned;
     }
   }
   return history;
@@ -200,7 +201,7 @@ std::uint64_t Simulator::fingerprint() const {
   return world_->fingerprint();
 }
 
-const std::vector<Operation>& Simulator::history() const {
+const std::vector<checker::Operation>& Simulator::history() const {
   return clients_->history();
 }
 
@@ -634,15 +635,17 @@ void Simulator::judge_history() {
   const auto* const operable = dynamic_cast<const OperatedProtocol*>(&protocol_);
   const bool may_lose_writes =
       operable != nullptr && operable->restores() && !scenario_.expect.linearizable;
-  const std::vector<Operation> eased =
+  const std::vector<checker::Operation> eased =
       may_lose_writes
           ? after_restore(history(), clients_->calm_since().value_or(now() + Duration{1}))
-          : std::vector<Operation>{};
-  const std::vector<Operation>& judged = may_lose_writes ? eased : history();
-  const CheckResult result = check_history(judged, {.steps_max = judging_steps_max});
-  if (result.verdict == Verdict::not_linearizable) {
-    world_->fail("the_history_is_linearizable", "\n" + prove(judged, result.counterexample).text);
-  } else if (result.verdict == Verdict::cannot_tell) {
+          : std::vector<checker::Operation>{};
+  const std::vector<checker::Operation>& judged = may_lose_writes ? eased : history();
+  const checker::CheckResult result =
+      checker::check_history(judged, {.steps_max = judging_steps_max});
+  if (result.verdict == checker::Verdict::not_linearizable) {
+    world_->fail("the_history_is_linearizable",
+                 "\n" + checker::prove(judged, result.counterexample).text);
+  } else if (result.verdict == checker::Verdict::cannot_tell) {
     ++world_->counts.histories_not_judged;  // too many unknown results to decide
     world_->log_event({0}, Level::warn,
                       wire::LogFields{}.add("event", "not_judged").add("why", result.why).text());

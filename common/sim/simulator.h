@@ -87,7 +87,7 @@ class Simulator {
   const Counts& counts() const;
   const Marks& marks() const;
   std::uint64_t fingerprint() const;
-  const std::vector<Operation>& history() const;
+  const std::vector<checker::Operation>& history() const;
   /// Returns null while the node is down.
   const Replica* replica(NodeId node) const;
   /// Returns the run's time at which that node's clock will show `local`.

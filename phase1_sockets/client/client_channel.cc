@@ -57,8 +57,8 @@ bool is_error_answer(ByteView answer) {
 
 }  // namespace
 
-ClientChannel::ClientChannel(int socket, const ClientAccess& access, std::string_view dialed,
-                             Dialect dialect)
+ClientChannel::ClientChannel(int socket, const client::ClientAccess& access,
+                             std::string_view dialed, Dialect dialect)
     : socket_(socket), dialect_(dialect), password_(values_of_secret(access.password).front()) {
   if (access.tls) {
     tls_.emplace(*access.tls, host::TlsSide::client, dialed);
@@ -137,7 +137,7 @@ Result<bool> ClientChannel::receive(Bytes& plain) {
     return false;
   }
   if (count <= 0) {
-    return count < 0 ? socket_error(errno) : Error{"the server closed it"};
+    return count < 0 ? client::socket_error(errno) : Error{"the server closed it"};
   }
   const ByteView arrived{buffer, static_cast<std::size_t>(count)};
   if (!tls_) {
@@ -163,7 +163,7 @@ Result<> ClientChannel::flush() {
   while (!unsent_.empty()) {
     const ssize_t count = ::send(socket_, unsent_.data(), unsent_.size(), MSG_NOSIGNAL);
     if (count < 0) {
-      return errno == EAGAIN || errno == EINTR ? Result<>{} : socket_error(errno);
+      return errno == EAGAIN || errno == EINTR ? Result<>{} : client::socket_error(errno);
     }
     unsent_.erase(0, static_cast<std::size_t>(count));
   }

@@ -28,7 +28,8 @@ class ClientChannel {
   static constexpr std::size_t greeting_answer_bytes_max = 4096;
 
   /// `dialed` is the server's host name or address, as for host::TlsPipe.
-  ClientChannel(int socket, const ClientAccess& access, std::string_view dialed, Dialect dialect);
+  ClientChannel(int socket, const client::ClientAccess& access, std::string_view dialed,
+                Dialect dialect);
 
   /// Call it when the socket is connected, and after each of its events, until it returns true.
   /// Fails if either side refuses the other.

@@ -7,7 +7,7 @@
 
 namespace kv::sockets {
 
-Result<> ClientDriver::connect(const host::SocketAddress& to, const ClientAccess& access,
+Result<> ClientDriver::connect(const host::SocketAddress& to, const client::ClientAccess& access,
                                std::string_view dialed) {
   close();
   drop_input();
@@ -15,7 +15,7 @@ Result<> ClientDriver::connect(const host::SocketAddress& to, const ClientAccess
   if (Result<> allowed = access.may_reach(to); !allowed) {
     return allowed;
   }
-  auto connecting = begin_connect(to, is_stream() ? SOCK_STREAM : SOCK_DGRAM);
+  auto connecting = client::begin_connect(to, is_stream() ? SOCK_STREAM : SOCK_DGRAM);
   if (!connecting) {
     return connecting.error();
   }
@@ -54,7 +54,7 @@ Result<> ClientDriver::send() {
     const ByteView rest = ByteView{request_}.substr(sent_bytes_);
     const ssize_t count = ::send(socket_.number(), rest.data(), rest.size(), MSG_NOSIGNAL);
     if (count < 0) {
-      return errno == EAGAIN || errno == EINTR ? Result<>{} : socket_error(errno);
+      return errno == EAGAIN || errno == EINTR ? Result<>{} : client::socket_error(errno);
     }
     sent_bytes_ += static_cast<std::size_t>(count);
   }
@@ -81,7 +81,7 @@ Result<bool> ClientDriver::receive() {
     return false;
   }
   if (count < 0) {
-    return socket_error(errno);
+    return client::socket_error(errno);
   }
   if (count == 0 && is_stream()) {
     return Error{"the server closed it"};

@@ -32,7 +32,7 @@ class ClientDriver {
 
   /// Opens a new socket, as begin_connect() does, and drops the input from the old one. Over
   /// TCP, greet() follows. ClientChannel describes `dialed`.
-  Result<> connect(const host::SocketAddress& to, const ClientAccess& access = {},
+  Result<> connect(const host::SocketAddress& to, const client::ClientAccess& access = {},
                    std::string_view dialed = {});
   /// Calls ClientChannel::greet(). Without TLS and a password it returns true at once.
   Result<bool> greet() { return channel_ ? channel_->greet() : true; }
@@ -41,7 +41,7 @@ class ClientDriver {
   /// Closes the socket. The caller can still read the lines that have arrived.
   void close() { socket_.close(); }
   bool is_open() const { return socket_.open(); }
-  const Descriptor& socket() const { return socket_; }
+  const host::Descriptor& socket() const { return socket_; }
 
   /// Begins an attempt with this request, also before connect(). Fails as LineCodec::encode() does.
   Result<> start(const Command& command);
@@ -66,7 +66,7 @@ class ClientDriver {
   Result<> send_through_channel();
 
   client::LineCodec codec_;
-  Descriptor socket_;
+  host::Descriptor socket_;
   std::unique_ptr<ClientChannel> channel_;  // null: neither TLS nor a password
   Bytes request_;
   std::size_t sent_bytes_ = 0;

@@ -10,21 +10,21 @@
 int main(int argc, char** argv) {
   using namespace kv;
   std::vector<host::Endpoint> servers;
-  sockets::ClientAccessFlags access_flags;
+  client::ClientAccessFlags access_flags;
   const auto add_arguments = [&](host::Flags& flags) {
-    sockets::add_server_arguments(flags, servers);
-    sockets::add_client_access_flags(flags, access_flags);
+    client::add_server_arguments(flags, servers);
+    client::add_client_access_flags(flags, access_flags);
   };
   const auto open_transport = [&](client::EventSink& events,
-                                  const sockets::SetupLimit& limit) -> sockets::TransportResult {
-    const auto access = sockets::ClientAccess::read(access_flags);
+                                  const client::SetupLimit& limit) -> client::TransportResult {
+    const auto access = client::ClientAccess::read(access_flags);
     if (!access) {
       return access.error();
     }
-    return sockets::connect_sockets<sockets::TcpTransport>(servers, SOCK_STREAM, events, limit,
-                                                           *access);
+    return client::connect_sockets<sockets::TcpTransport>(servers, SOCK_STREAM, events, limit,
+                                                          *access);
   };
-  return sockets::run_client(
+  return client::run_client(
       {.name = "tcp_client",
        .purpose = "Talks the line protocol over TCP: a few operations, then what you type.",
        .name_prefix = "tcp",

@@ -38,8 +38,8 @@ std::string_view other_protocol_of(ByteView first) {
 
 }  // namespace
 
-TcpTransport::TcpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
-                           int stop, ClientAccess access)
+TcpTransport::TcpTransport(client::ServerAddresses addresses, std::string server,
+                           client::EventSink& events, int stop, client::ClientAccess access)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
@@ -50,7 +50,7 @@ TcpTransport::TcpTransport(ServerAddresses addresses, std::string server, client
 // --- connecting ----------------------------------------------------------------------------------
 
 /// Tries each address. Returns the operation's failure, or nothing if it has connected.
-std::optional<CallResult> TcpTransport::connect(CallDeadline& deadline) {
+std::optional<CallResult> TcpTransport::connect(client::CallDeadline& deadline) {
   addresses_.refresh(deadline);
   const std::vector<host::SocketAddress>& addresses = addresses_.all();
   if (addresses.empty()) {
@@ -87,14 +87,15 @@ std::optional<CallResult> TcpTransport::connect(CallDeadline& deadline) {
                  : not_sent(why, Obstacle::server, client::advice_no_route());
 }
 
-Result<> TcpTransport::connect_to(const host::SocketAddress& address, CallDeadline& deadline,
-                                  Instant until) {
+Result<> TcpTransport::connect_to(const host::SocketAddress& address,
+                                  client::CallDeadline& deadline, Instant until) {
   const auto dialed = host::read_endpoint(server_);
   if (const Result<> begun = driver_.connect(address, access_, dialed ? dialed->host : server_);
       !begun) {
     return begun.error();
   }
-  if (const Result<> connected = await_connection(driver_.socket(), deadline, until); !connected) {
+  if (const Result<> connected = client::await_connection(driver_.socket(), deadline, until);
+      !connected) {
     driver_.close();
     return connected.error();
   }
@@ -105,7 +106,7 @@ Result<> TcpTransport::connect_to(const host::SocketAddress& address, CallDeadli
 }
 
 /// Returns the operation's failure, or nothing if the server has accepted the client.
-std::optional<CallResult> TcpTransport::greet(CallDeadline& deadline) {
+std::optional<CallResult> TcpTransport::greet(client::CallDeadline& deadline) {
   Result<bool> greeted = driver_.greet();
   while (greeted && !*greeted && !deadline.has_passed()) {
     deadline.wait(driver_.socket().number(), driver_.awaited_events());
@@ -165,7 +166,7 @@ CallResult TcpTransport::wrong_port() {
 
 /// Reads all late answers, because the end of the connection may be behind them. A request that is
 /// sent after that end would be unknown, although no server can get it.
-void TcpTransport::discard_stale_answers(const CallDeadline& deadline) {
+void TcpTransport::discard_stale_answers(const client::CallDeadline& deadline) {
   while (driver_.is_open()) {
     const Result<bool> received = receive();
     take_answer();

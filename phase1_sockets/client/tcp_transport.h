@@ -24,8 +24,8 @@ class TcpTransport final : public client::Transport {
  public:
   /// Each connection begins with a look-up, and tries all `addresses` in order. `server` is their
   /// name in messages. CallDeadline describes `stop`.
-  TcpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
-               int stop = -1, ClientAccess access = {});
+  TcpTransport(client::ServerAddresses addresses, std::string server, client::EventSink& events,
+               int stop = -1, client::ClientAccess access = {});
 
   client::CallResult call(const Command& command, Duration timeout) override;
   std::string server() const override { return "tcp " + server_; }
@@ -38,29 +38,30 @@ class TcpTransport final : public client::Transport {
   static constexpr int silent_calls_max = 2;
 
  private:
-  client::CallResult exchange(const Command& command, CallDeadline& deadline);
-  std::optional<client::CallResult> connect(CallDeadline& deadline);
-  Result<> connect_to(const host::SocketAddress& address, CallDeadline& deadline, Instant until);
-  std::optional<client::CallResult> greet(CallDeadline& deadline);
-  std::optional<client::CallResult> send_request(CallDeadline& deadline);
+  client::CallResult exchange(const Command& command, client::CallDeadline& deadline);
+  std::optional<client::CallResult> connect(client::CallDeadline& deadline);
+  Result<> connect_to(const host::SocketAddress& address, client::CallDeadline& deadline,
+                      Instant until);
+  std::optional<client::CallResult> greet(client::CallDeadline& deadline);
+  std::optional<client::CallResult> send_request(client::CallDeadline& deadline);
   client::CallResult sending_failed(const std::string& why);
-  client::CallResult await_answer(CallDeadline& deadline);
+  client::CallResult await_answer(client::CallDeadline& deadline);
   client::CallResult connection_lost(const std::string& why);
   client::CallResult time_out();
   client::CallResult wrong_port();
 
-  void discard_stale_answers(const CallDeadline& deadline);
+  void discard_stale_answers(const client::CallDeadline& deadline);
   Result<bool> receive();
   std::optional<Reply> take_answer();
   void disconnect(std::string_view why);
   std::string with_server_error(const std::string& why) const;
 
-  ServerAddresses addresses_;
+  client::ServerAddresses addresses_;
   std::string server_;
   client::EventSink& events_;
   int stop_;
   AnswerFilter filter_;
-  ClientAccess access_;
+  client::ClientAccess access_;
 
   ClientDriver driver_{client::Framing::stream};
   std::string peer_;

@@ -5,7 +5,7 @@
 #include "phase1_sockets/client/udp_transport.h"
 
 int main(int argc, char** argv) {
-  return kv::sockets::run_socket_client<kv::sockets::UdpTransport>(
+  return kv::client::run_socket_client<kv::sockets::UdpTransport>(
       {.name = "udp_client",
        .purpose = "Talks the line protocol over UDP: a few operations, then what you type.",
        .name_prefix = "udp",

@@ -27,8 +27,8 @@ bool is_refusal(const Error& error) {
 
 }  // namespace
 
-UdpTransport::UdpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
-                           int stop)
+UdpTransport::UdpTransport(client::ServerAddresses addresses, std::string server,
+                           client::EventSink& events, int stop)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
@@ -93,7 +93,7 @@ std::string UdpTransport::advice(const Attempts& attempts) const {
 // --- sending -------------------------------------------------------------------------------------
 
 /// Call it only while no program has received the operation.
-void UdpTransport::find_server(const Attempts& attempts, CallDeadline& deadline) {
+void UdpTransport::find_server(const Attempts& attempts, client::CallDeadline& deadline) {
   if (attempts.addresses_failed == 0) {
     addresses_.refresh(deadline);
   }
@@ -116,7 +116,8 @@ Result<> UdpTransport::send_once(Attempts& attempts) {
     sent = driver_.send();
   }
   if (sent && driver_.sent() == ClientDriver::Sent::nothing) {
-    return socket_error(EAGAIN);  // the kernel's buffer is full, but a later attempt may succeed
+    return client::socket_error(
+        EAGAIN);  // the kernel's buffer is full, but a later attempt may succeed
   }
   return sent;
 }

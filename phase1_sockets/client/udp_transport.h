@@ -25,7 +25,7 @@ class UdpTransport final : public client::Transport {
   /// at an address, and with the next operation if one is silent. So two servers with the same name
   /// never get the same operation. After such a failure it looks the name up again.
   /// CallDeadline describes `stop`.
-  UdpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
+  UdpTransport(client::ServerAddresses addresses, std::string server, client::EventSink& events,
                int stop = -1);
 
   client::CallResult call(const Command& command, Duration timeout) override;
@@ -56,8 +56,8 @@ class UdpTransport final : public client::Transport {
 
   client::CallResult perform(const Command& command, Duration timeout, bool waits_for_start);
   client::CallResult exchange(const Command& command, Duration timeout, bool waits_for_start);
-  void send_if_due(Attempts& attempts, CallDeadline& deadline);
-  void find_server(const Attempts& attempts, CallDeadline& deadline);
+  void send_if_due(Attempts& attempts, client::CallDeadline& deadline);
+  void find_server(const Attempts& attempts, client::CallDeadline& deadline);
   Result<> send_once(Attempts& attempts);
   std::optional<Reply> receive(Attempts& attempts);
   void discard_stale_datagrams();
@@ -70,7 +70,7 @@ class UdpTransport final : public client::Transport {
   client::CallResult give_up(const Attempts& attempts);
   std::string advice(const Attempts& attempts) const;
 
-  ServerAddresses addresses_;  // the first is the current one
+  client::ServerAddresses addresses_;  // the first is the current one
   std::string server_;
   client::EventSink& events_;
   int stop_;

@@ -4,7 +4,7 @@
 
 namespace kv::sockets {
 
-LateReplies::LateReplies(EventLoop& loop)
+LateReplies::LateReplies(host::EventLoop& loop)
     : loop_(loop), inbox_(loop, [](Late& late) {
         late.connection->deliver(late.number, late.reply, late.space);
       }) {}

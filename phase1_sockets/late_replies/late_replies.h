@@ -18,7 +18,7 @@ enum class ReplySpace : std::uint8_t { none, some, reserved };
 
 class LateReplies {
  public:
-  explicit LateReplies(EventLoop& loop);
+  explicit LateReplies(host::EventLoop& loop);
 
   /// Call it on the service's thread. That thread delivers and sends the reply itself if the reply
   /// is short, no other is missing, and the loop sleeps. Otherwise the loop delivers it later.
@@ -35,8 +35,8 @@ class LateReplies {
     ReplySpace space;
   };
 
-  EventLoop& loop_;
-  Inbox<Late> inbox_;
+  host::EventLoop& loop_;
+  host::Inbox<Late> inbox_;
 };
 
 }  // namespace kv::sockets

@@ -55,9 +55,9 @@ void LineConnection::on_output_space(std::size_t bytes) {
 
 /// The first request's answer always fits, so that every connection makes progress.
 void LineConnection::submit_again(std::uint64_t number, Command& command,
-                                  AnswerQueue::Position position) {
+                                  dialects::AnswerQueue::Position position) {
   context_.counters.reads_put_off.add();
-  if (position == AnswerQueue::Position::front) {
+  if (position == dialects::AnswerQueue::Position::front) {
     context_.service.gather(command, [this, number](const Reply& reply) {
       on_late_reply(number, reply, ReplySpace::reserved);
     });

@@ -26,7 +26,7 @@ struct alignas(64) LoopCounters {  // no two loops share a cache line
   Counter answers_unsendable;
   Counter answer_bytes_held;  // at present
   Counter reads_put_off;
-  std::array<Counter, wait_count> timeouts;
+  std::array<Counter, host::wait_count> timeouts;
 
   void count(Verb verb, std::uint64_t times = 1) {
     requests[static_cast<std::size_t>(verb)].add(times);

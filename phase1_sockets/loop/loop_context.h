@@ -29,8 +29,8 @@ inline constexpr std::size_t kept_buffer_bytes_max = 256 * 1024;
 inline constexpr Duration large_buffer_lifetime = std::chrono::seconds{1};
 
 struct LoopContext {
-  LoopContext(std::unique_ptr<EventLoop> event_loop, Service& its_service, host::Log& to,
-              const Deadlines::Timeouts& timeouts)
+  LoopContext(std::unique_ptr<host::EventLoop> event_loop, Service& its_service, host::Log& to,
+              const host::Deadlines::Timeouts& timeouts)
       : loop(std::move(event_loop)),
         service(its_service),
         near_store(its_service.near_store()),
@@ -65,21 +65,21 @@ struct LoopContext {
   /// Reads the clock only if the log needs the duration of requests.
   Instant now_if_logged() { return logs_requests ? log.read_clock() : Instant{}; }
 
-  const std::unique_ptr<EventLoop> loop;
+  const std::unique_ptr<host::EventLoop> loop;
   Service& service;         // use gather(): the loop calls begin() at the end of its turn
   Store* const near_store;  // the service's store if only this thread uses it, or null
   RequestLog log;
   const bool logs_requests;  // whether the log has every request
-  Deadlines deadlines;
+  host::Deadlines deadlines;
   LoopCounters counters;
   std::uint64_t next_name = 0;  // 0: use the connection's numbers
   std::uint64_t name_step = 1;
 
   const std::unique_ptr<char[]> input = std::make_unique_for_overwrite<char[]>(read_bytes_max);
-  Bytes decrypted;                  // the input after decryption
-  Bytes output;                     // empty between turns
-  LineConversation::Scratch lines;  // the connection that is being served parses into it
-  Alarm shrink{*loop, [this] { free_buffers(); }};
+  Bytes decrypted;                            // the input after decryption
+  Bytes output;                               // empty between turns
+  dialects::LineConversation::Scratch lines;  // the connection that is being served parses into it
+  host::Alarm shrink{*loop, [this] { free_buffers(); }};
 };
 
 }  // namespace kv::sockets

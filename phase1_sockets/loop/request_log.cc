@@ -80,7 +80,7 @@ class RequestLog::LineWriter {
   std::string& quoted_;  // a buffer for functions that append to a string
 };
 
-RequestLog::RequestLog(EventLoop& loop, host::Log& log)
+RequestLog::RequestLog(host::EventLoop& loop, host::Log& log)
     : writer_(log), flush_(loop, [this] { writer_.flush(); }) {}
 
 Instant RequestLog::read_clock() {

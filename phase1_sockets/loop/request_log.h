@@ -27,7 +27,7 @@ struct LoggedClient {
 
 class RequestLog {
  public:
-  RequestLog(EventLoop& loop, host::Log& log);
+  RequestLog(host::EventLoop& loop, host::Log& log);
 
   /// Check this before you build anything for request() and answer().
   bool wants_requests() const { return writer_.wants(Level::info); }
@@ -59,7 +59,7 @@ class RequestLog {
   Duration wall_offset_{};                     // the wall clock minus the run clock
   Instant compare_again_at_ = Instant::min();  // we measure the offset once a millisecond
   std::string quoted_;                         // a buffer for a key or an ID
-  Alarm flush_;
+  host::Alarm flush_;
 };
 
 }  // namespace kv::sockets

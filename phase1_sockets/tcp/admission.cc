@@ -16,8 +16,8 @@ namespace {
 static_assert(too_many_connections.substr(0, too_many_connections.find('\n'))
                   .ends_with(words_of(FailureReason::server_is_full)));
 
-Descriptor open_spare() {
-  return Descriptor{::open("/dev/null", O_RDONLY | O_CLOEXEC)};
+host::Descriptor open_spare() {
+  return host::Descriptor{::open("/dev/null", O_RDONLY | O_CLOEXEC)};
 }
 
 }  // namespace
@@ -25,7 +25,8 @@ Descriptor open_spare() {
 Admission::Admission(LoopContext& context, Occupancy& occupancy, std::string_view refusal)
     : context_(context), occupancy_(occupancy), refusal_(refusal), spare_(open_spare()) {}
 
-Admission::Verdict Admission::admit(const Descriptor& socket, const host::SocketAddress& peer) {
+Admission::Verdict Admission::admit(const host::Descriptor& socket,
+                                    const host::SocketAddress& peer) {
   // The process reserves its last descriptors for its own work.
   if (!host::is_for_clients(socket.number())) {
     log_exhaustion(EMFILE);
@@ -48,10 +49,10 @@ Admission::Verdict Admission::admit(const Descriptor& socket, const host::Socket
   return Verdict::refuse;
 }
 
-void Admission::refuse_next(const Descriptor& listening, int error) {
+void Admission::refuse_next(const host::Descriptor& listening, int error) {
   log_exhaustion(error);
   spare_.close();
-  if (const Descriptor socket{
+  if (const host::Descriptor socket{
           ::accept4(listening.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
       socket.open()) {
     refuse(socket);
@@ -68,7 +69,7 @@ void Admission::log_exhaustion(int error) {
 }
 
 /// The text may not arrive. The client sees the FIN in any case.
-void Admission::refuse(const Descriptor& socket) {
+void Admission::refuse(const host::Descriptor& socket) {
   context_.counters.connections_refused.add();
   [[maybe_unused]] const auto sent =
       ::send(socket.number(), refusal_.data(), refusal_.size(), MSG_NOSIGNAL);

@@ -41,18 +41,18 @@ class Admission {
   Admission(LoopContext& context, Occupancy& occupancy, std::string_view refusal);
 
   /// Counts the client in the Occupancy, unless the verdict is `close`.
-  Verdict admit(const Descriptor& socket, const host::SocketAddress& peer);
+  Verdict admit(const host::Descriptor& socket, const host::SocketAddress& peer);
   /// Call it when accept() lacks descriptors or memory. It refuses one waiting client.
-  void refuse_next(const Descriptor& listening, int error);
+  void refuse_next(const host::Descriptor& listening, int error);
 
  private:
   void log_exhaustion(int error);
-  void refuse(const Descriptor& socket);
+  void refuse(const host::Descriptor& socket);
 
   LoopContext& context_;
   Occupancy& occupancy_;
   const std::string_view refusal_;
-  Descriptor spare_;           // refuse_next() frees this descriptor for its accept()
+  host::Descriptor spare_;     // refuse_next() frees this descriptor for its accept()
   bool is_exhausted_ = false;  // the log already has a line about this shortage
 };
 

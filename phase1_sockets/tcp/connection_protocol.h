@@ -23,8 +23,8 @@ struct TcpLimits {
   /// A connection executes this many requests before the others get their turn.
   std::size_t requests_per_turn = 512;
   /// The limit for has_vanished(), and how often the server calls it.
-  Duration silence_max = peer_silence_max;
-  Duration check_interval = vanish_check_interval;
+  Duration silence_max = host::peer_silence_max;
+  Duration check_interval = host::vanish_check_interval;
   /// The requests that wait meanwhile (ReadAhead): of all connections, and of one.
   std::size_t read_ahead_bytes_max = 256 * 1024 * 1024;
   static constexpr std::size_t pipeline_bytes_max = 64 * 1024 * 1024;
@@ -50,7 +50,7 @@ struct ConnectionHome {
   /// Destroys the connection.
   std::function<void(Connection&)> remove;
   /// Checks the password of the line and legacy protocols. If it is empty, they ask for none.
-  PasswordCheck line_password;
+  dialects::PasswordCheck line_password;
   LateReplies late_replies{*context.loop};
 };
 
@@ -58,7 +58,7 @@ struct ConnectionHome {
 /// into answers.
 class ConnectionProtocol {
  public:
-  using State = LineConversation::State;
+  using State = dialects::LineConversation::State;
 
   virtual ~ConnectionProtocol() = default;
 
@@ -101,11 +101,11 @@ class ConnectionProtocol {
 
 /// What GracefulClose and ConnectionTimeouts may ask of their Connection. Each of these three calls
 /// may destroy it.
-class ConnectionControl : public ConnectionProtocol, public Again {
+class ConnectionControl : public ConnectionProtocol, public host::Again {
  public:
   /// Runs one turn: receives, executes the requests, and sends the answers.
   virtual void serve() = 0;
-  virtual void on_timeout(Wait wait) = 0;
+  virtual void on_timeout(host::Wait wait) = 0;
   /// Closes the socket now. Destroys the connection too, unless the service still owes it a reply.
   virtual void close(std::string_view why) = 0;
 };

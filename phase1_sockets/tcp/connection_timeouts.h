@@ -14,7 +14,7 @@
 namespace kv::sockets {
 
 /// Use it from the loop's thread.
-class ConnectionTimeouts final : private Waiter {
+class ConnectionTimeouts final : private host::Waiter {
  public:
   ConnectionTimeouts(ConnectionControl& connection, TcpStream& stream)
       : connection_(connection), stream_(stream) {}
@@ -23,18 +23,18 @@ class ConnectionTimeouts final : private Waiter {
   /// `is_reading`: the protocol needs more input. `has_executed`: the turn has completed a request.
   void update(bool is_reading, bool has_executed);
   /// Starts this timeout. If it already runs, it keeps its deadline unless `restarts`.
-  void wait_for(Wait wait, bool restarts);
+  void wait_for(host::Wait wait, bool restarts);
   void stop() { stream_.context().deadlines.stop(*this); }
 
  private:
-  void on_deadline(Wait wait) override;
-  bool deserves_more_time(Wait wait);
-  std::uint64_t progress_bytes(Wait wait) const;
+  void on_deadline(host::Wait wait) override;
+  bool deserves_more_time(host::Wait wait);
+  std::uint64_t progress_bytes(host::Wait wait) const;
 
   ConnectionControl& connection_;
   TcpStream& stream_;
   std::uint64_t progress_at_start_ = 0;  // progress_bytes() when the timeout started
-  std::optional<Wait> running_;
+  std::optional<host::Wait> running_;
 };
 
 }  // namespace kv::sockets

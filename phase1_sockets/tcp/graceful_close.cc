@@ -29,7 +29,7 @@ void GracefulClose::drain() {
   is_draining_ = true;
   stream_.mark_input();
   if (is_open()) {
-    limit_unsent(stream_.descriptor(), TcpLimits::draining_queue_bytes);
+    host::limit_unsent(stream_.descriptor(), TcpLimits::draining_queue_bytes);
   }
   stream_.readiness().assume_readable();  // the event may still be on its way
   connection_.serve();
@@ -51,23 +51,23 @@ void GracefulClose::stop_executing() {
 void GracefulClose::drop_requests() {
   connection_.close_input();
   begin_flushing();
-  limit_unsent(stream_.descriptor(), 0);  // this lifts the limit of drain()
+  host::limit_unsent(stream_.descriptor(), 0);  // this lifts the limit of drain()
   stream_.readiness().assume_writable();
 }
 
-void GracefulClose::time_out(Wait wait) {
+void GracefulClose::time_out(host::Wait wait) {
   stream_.context().counters.timeouts[static_cast<std::size_t>(wait)].add();
-  if (wait == Wait::farewell) {
+  if (wait == host::Wait::farewell) {
     return finish();
   }
-  if (wait == Wait::progress) {
+  if (wait == host::Wait::progress) {
     if (const ReadAhead* const ahead = stream_.read_ahead()) {
       ahead->warn_of_limit(stream_.logged_client());
     }
     return connection_.close("deadline_progress");
   }
-  check(wait == Wait::idle || wait == Wait::request);
-  cause_ = wait == Wait::idle ? Cause::idle_timeout : Cause::request_timeout;
+  check(wait == host::Wait::idle || wait == host::Wait::request);
+  cause_ = wait == host::Wait::idle ? Cause::idle_timeout : Cause::request_timeout;
   stop_executing();  // earlier answers may still be on their way
 }
 
@@ -79,14 +79,14 @@ void GracefulClose::end_output() {
     return finish();
   }
   if (stream_.has_unsent()) {  // a later turn sends the rest of TLS's close_notify
-    return timeouts_.wait_for(Wait::progress, /*restarts=*/stream_.has_progress());
+    return timeouts_.wait_for(host::Wait::progress, /*restarts=*/stream_.has_progress());
   }
   if (stream_.readiness().has_received_fin()) {  // no more input can cause a reset
     return finish();
   }
   ::shutdown(stream_.descriptor(), SHUT_WR);
   const bool has_timed_out = cause_ == Cause::idle_timeout || cause_ == Cause::request_timeout;
-  if (has_timed_out && is_delivered(stream_.descriptor())) {
+  if (has_timed_out && host::is_delivered(stream_.descriptor())) {
     return finish();
   }
   stage_ = Stage::lingering;
@@ -106,21 +106,22 @@ void GracefulClose::linger() {
     stream_.context().loop->again(connection_);
   }
   // The timeout for slow readers applies until the client has acknowledged every byte.
-  const bool has_all = is_delivered(stream_.descriptor());
-  timeouts_.wait_for(has_all ? Wait::farewell : Wait::progress, /*restarts=*/false);
+  const bool has_all = host::is_delivered(stream_.descriptor());
+  timeouts_.wait_for(has_all ? host::Wait::farewell : host::Wait::progress, /*restarts=*/false);
 }
 
 void GracefulClose::check_client(Duration silence_max) {
   if (is_closed()) {
     return;
   }
-  if (has_vanished(stream_.descriptor(), silence_max)) {
+  if (host::has_vanished(stream_.descriptor(), silence_max)) {
     return connection_.close("vanished");
   }
   if (!is_lingering()) {
     return;
   }
-  if (is_draining_ && is_delivered(stream_.descriptor()) && !std::exchange(had_input_, false)) {
+  if (is_draining_ && host::is_delivered(stream_.descriptor()) &&
+      !std::exchange(had_input_, false)) {
     return finish();
   }
   linger();

@@ -57,7 +57,7 @@ class GracefulClose {
   /// when the protocol needs input.
   void check_drain();
   /// Closes because this timeout has expired. It closes gracefully if the client still reads.
-  void time_out(Wait wait);
+  void time_out(host::Wait wait);
   /// Sends our FIN. Call it when all answers are sent.
   void end_output();
   /// Drops input, and closes when the client has closed.

@@ -8,7 +8,7 @@
 
 namespace kv::sockets {
 
-ReadAhead::ReadAhead(LoopContext& context, ReadAheadBudget& budget, Again& turn, int socket)
+ReadAhead::ReadAhead(LoopContext& context, ReadAheadBudget& budget, host::Again& turn, int socket)
     : context_(context),
       budget_(budget),
       turn_(turn),
@@ -120,7 +120,7 @@ ByteView ReadAhead::take() {
 }
 
 bool ReadAhead::has_unread_input() const {
-  return unread_bytes(socket_) > 0;
+  return host::unread_bytes(socket_) > 0;
 }
 
 bool ReadAhead::extends_timeout() {

@@ -22,7 +22,7 @@ namespace kv::sockets {
 class ReadAhead {
  public:
   /// The loop calls `turn` when read() may get space again. `socket` is the client's.
-  ReadAhead(LoopContext& context, ReadAheadBudget& budget, Again& turn, int socket);
+  ReadAhead(LoopContext& context, ReadAheadBudget& budget, host::Again& turn, int socket);
   ReadAhead(const ReadAhead&) = delete;
   ReadAhead& operator=(const ReadAhead&) = delete;
   ~ReadAhead();
@@ -62,7 +62,7 @@ class ReadAhead {
 
   LoopContext& context_;
   ReadAheadBudget& budget_;
-  Again& turn_;
+  host::Again& turn_;
   const int socket_;
   ReadAheadClaim claim_;
   std::list<Bytes> blocks_;
@@ -71,8 +71,8 @@ class ReadAhead {
   bool lacks_shared_space_ = false;  // at the last read()
   bool is_stopped_ = false;
   Duration paused_for_{};
-  Alarm retry_;
-  Alarm pause_check_;  // armed while the claim is in the budget's queue
+  host::Alarm retry_;
+  host::Alarm pause_check_;  // armed while the claim is in the budget's queue
   /// A task from another thread may arrive after this object has gone. It holds a weak pointer.
   const std::shared_ptr<ReadAhead*> self_ = std::make_shared<ReadAhead*>(this);
 };

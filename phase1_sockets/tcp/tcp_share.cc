@@ -7,7 +7,7 @@
 namespace kv::sockets {
 
 TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occupancy,
-                   PasswordCheck line_password)
+                   dialects::PasswordCheck line_password)
     : context_(context),
       occupancy_(occupancy),
       home_{.context = context,
@@ -84,7 +84,7 @@ void TcpShare::check_clients() {
     connection.closer().check_client(home_.limits.silence_max);
   });
   if (!connections_.empty()) {
-    check_.arm(draining_ ? Duration{stop_check_interval} : home_.limits.check_interval);
+    check_.arm(draining_ ? Duration{host::stop_check_interval} : home_.limits.check_interval);
   }
 }
 

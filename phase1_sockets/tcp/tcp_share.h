@@ -19,14 +19,14 @@ using MakeConnection = std::function<std::unique_ptr<Connection>(ConnectionHome&
 class TcpShare {
  public:
   TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occupancy,
-           PasswordCheck line_password = {});
+           dialects::PasswordCheck line_password = {});
   TcpShare(const TcpShare&) = delete;
   TcpShare& operator=(const TcpShare&) = delete;
   /// The service must have answered every submitted request.
   ~TcpShare();
 
   struct Accepted {
-    Descriptor socket;
+    host::Descriptor socket;
     host::SocketAddress peer;
     MakeConnection make_connection;
     boost::asio::ssl::context* tls = nullptr;
@@ -57,8 +57,8 @@ class TcpShare {
   Occupancy& occupancy_;
   ConnectionHome home_;
   Connections connections_;
-  Inbox<Accepted> arrivals_;
-  Alarm check_;  // it is armed while there are connections
+  host::Inbox<Accepted> arrivals_;
+  host::Alarm check_;  // it is armed while there are connections
   bool draining_ = false;
   std::function<void()> drained_;
 };

@@ -23,24 +23,24 @@
 namespace kv::rpc {
 namespace {
 
-using sockets::names_of;
+using client::names_of;
 
 constexpr Duration list_timeout = std::chrono::seconds{10};  // for name servers
 
-struct Settings : sockets::ClientAccessFlags {
+struct Settings : client::ClientAccessFlags {
   std::vector<host::Endpoint> servers;
   bool list = false;
 };
 
 void declare(host::Flags& flags, Settings& settings) {
-  sockets::add_server_arguments(flags, settings.servers);
-  sockets::add_client_access_flags(flags, settings);
+  client::add_server_arguments(flags, settings.servers);
+  client::add_client_access_flags(flags, settings);
   flags.add_switch("--list", settings.list, "lists the server's methods, and ends");
 }
 
 /// Succeeds if the client may talk to all addresses that the server has now. Without an address, it
 /// can't tell whether TLS is required.
-Result<> may_call(const sockets::ServerAddresses& server, const host::Security& security) {
+Result<> may_call(const client::ServerAddresses& server, const host::Security& security) {
   for (const host::SocketAddress& address : server.all()) {
     if (auto allowed = host::check_plain_allowed(address, security.tls, security.insecure);
         !allowed) {
@@ -56,7 +56,7 @@ Result<> may_call(const sockets::ServerAddresses& server, const host::Security& 
 /// A server whose name had no address at the start. It gets calls when may_call() allows it.
 class LateServer final : public client::Transport {
  public:
-  LateServer(std::unique_ptr<client::Transport> transport, sockets::ServerAddresses addresses,
+  LateServer(std::unique_ptr<client::Transport> transport, client::ServerAddresses addresses,
              host::Security security, int stop)
       : transport_(std::move(transport)),
         addresses_(std::move(addresses)),
@@ -67,7 +67,7 @@ class LateServer final : public client::Transport {
     if (is_allowed_) {
       return transport_->try_call(command, timeout);
     }
-    sockets::CallDeadline deadline{host::run_now() + timeout, stop_};
+    client::CallDeadline deadline{host::run_now() + timeout, stop_};
     addresses_.refresh(deadline);
     if (const Result<> allowed = may_call(addresses_, security_); !allowed) {
       return client::not_sent(allowed.error().message, client::Obstacle::server, {});
@@ -80,21 +80,21 @@ class LateServer final : public client::Transport {
 
  private:
   const std::unique_ptr<client::Transport> transport_;
-  sockets::ServerAddresses addresses_;
+  client::ServerAddresses addresses_;
   const host::Security security_;
   const int stop_;
   bool is_allowed_ = false;
 };
 
 /// Fails if no server has an address, or if one requires TLS.
-Result<std::vector<sockets::ServerAddresses>> find_servers(const Settings& settings,
-                                                           const sockets::SetupLimit& limit) {
-  auto found = sockets::look_up(settings.servers, SOCK_STREAM, limit);
+Result<std::vector<client::ServerAddresses>> find_servers(const Settings& settings,
+                                                          const client::SetupLimit& limit) {
+  auto found = client::look_up(settings.servers, SOCK_STREAM, limit);
   if (!found) {
     return found;
   }
   bool any = false;
-  for (const sockets::ServerAddresses& server : *found) {
+  for (const client::ServerAddresses& server : *found) {
     if (server.all().empty()) {
       continue;
     }
@@ -160,8 +160,8 @@ int list_methods(Settings& settings) {
   return 0;
 }
 
-sockets::TransportResult connect(const Settings& settings, client::EventSink& events,
-                                 const sockets::SetupLimit& limit) {
+client::TransportResult connect(const Settings& settings, client::EventSink& events,
+                                const client::SetupLimit& limit) {
   auto found = find_servers(settings, limit);
   if (!found) {
     return found.error();
@@ -172,7 +172,7 @@ sockets::TransportResult connect(const Settings& settings, client::EventSink& ev
   }
   std::vector<std::unique_ptr<client::Transport>> transports;
   for (std::size_t i = 0; i < found->size(); ++i) {
-    sockets::ServerAddresses& addresses = (*found)[i];
+    client::ServerAddresses& addresses = (*found)[i];
     const host::Endpoint& server = settings.servers[i];
     RpcClient::Options options = *shared;
     options.seed += i;
@@ -190,8 +190,8 @@ sockets::TransportResult connect(const Settings& settings, client::EventSink& ev
           std::move(transports.back()), std::move(addresses), settings.security, limit.stop);
     }
   }
-  return sockets::as_one_transport(std::move(transports), "rpc " + names_of(settings.servers),
-                                   /*waits_for_start=*/true, events, limit.stop);
+  return client::as_one_transport(std::move(transports), "rpc " + names_of(settings.servers),
+                                  /*waits_for_start=*/true, events, limit.stop);
 }
 
 int run(int argc, char** argv) {
@@ -205,19 +205,18 @@ int run(int argc, char** argv) {
     const auto exit_code = flags.parse(argc, argv);
     return exit_code ? *exit_code : host::exit_when_printed("rpc_client", list_methods(settings));
   }
-  return sockets::run_client(
-      {.name = "rpc_client",
-       .purpose = "Talks RPC: a few operations, then what you type.",
-       .name_prefix = "rpc",
-       .log = "logs/phase2_rpc/rpc_client.log",
-       .context = "phase=2",
-       .add_arguments = [&](host::Flags& flags) { declare(flags, settings); },
-       .open_transport =
-           [&](client::EventSink& events, const sockets::SetupLimit& limit) {
-             return connect(settings, events, limit);
-           },
-       .logs_method = true},
-      argc, argv);
+  return client::run_client({.name = "rpc_client",
+                             .purpose = "Talks RPC: a few operations, then what you type.",
+                             .name_prefix = "rpc",
+                             .log = "logs/phase2_rpc/rpc_client.log",
+                             .context = "phase=2",
+                             .add_arguments = [&](host::Flags& flags) { declare(flags, settings); },
+                             .open_transport =
+                                 [&](client::EventSink& events, const client::SetupLimit& limit) {
+                                   return connect(settings, events, limit);
+                                 },
+                             .logs_method = true},
+                            argc, argv);
 }
 
 }  // namespace

@@ -151,7 +151,7 @@ Result<> RpcServer::Impl::listen() {
       return allowed.error();
     }
   }
-  sockets::OpenPort port = sockets::listen_at(*addresses);
+  host::OpenPort port = host::listen_at(*addresses);
   if (port.sockets.empty()) {
     const std::error_code code{port.error, std::system_category()};
     return Error{"cannot serve RPC at " + host::to_text(port.failed_at) + ": " + code.message(),

@@ -311,7 +311,7 @@ void ServerConnection::tick(Instant now) {
 /// no answers.
 void ServerConnection::check_output(Instant now) {
   const bool ends = (going_away_ || stage_ != Stage::serving) && !is_replica_;
-  undelivered_ = write_blocked_ || (ends && !sockets::is_delivered(socket_.native_handle()));
+  undelivered_ = write_blocked_ || (ends && !host::is_delivered(socket_.native_handle()));
   if (undelivered_) {
     progress_.look(socket_.native_handle(), now);
   }
@@ -433,7 +433,7 @@ void ServerConnection::close(const std::optional<Error>& error) {
     std::ignore = stream_.end_output();
   }
   if (!error) {
-    sockets::discard_unread(socket_.native_handle());
+    host::discard_unread(socket_.native_handle());
   }
   release(error);
 }

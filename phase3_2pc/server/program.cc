@@ -51,7 +51,7 @@ std::vector<host::ReplicaGauge> gauges() {
 }
 
 /// A participant applies a transaction as soon as it knows the decision, so it has no lag.
-rpc::ReplicaProgress progress_of(const Replica& replica) {
+server::ReplicaProgress progress_of(const Replica& replica) {
   const two_phase::CommittedState& state = the(replica).participant().state();
   return {.applied_entries = state.applied(),
           .store_bytes = state.memory_bytes(),
@@ -70,9 +70,9 @@ bool can_serve(const Replica& replica) {
 }  // namespace
 }  // namespace kv
 
-kv::rpc::ReplicaProgram quintet::two_phase_program() {
+kv::server::ReplicaProgram quintet::two_phase_program() {
   const auto choices = std::make_shared<kv::two_phase::Choices>();
-  const auto make = [=](const kv::rpc::ReplicaSettings& settings) {
+  const auto make = [=](const kv::server::ReplicaSettings& settings) {
     kv::two_phase::TwoPhaseOptions options = kv::two_phase::options_of(*choices);
     options.seed = settings.seed;
     options.log_level = settings.log_level;
@@ -88,9 +88,9 @@ kv::rpc::ReplicaProgram quintet::two_phase_program() {
           .add_flags = [=](kv::host::Flags& flags) { kv::two_phase::add_choices(flags, *choices); },
           .make = make,
           .roles = {"coordinator", "participant"},
-          .gauges = kv::rpc::with_progress(kv::progress_of, kv::gauges()),
+          .gauges = kv::server::with_progress(kv::progress_of, kv::gauges()),
           .serving = kv::can_serve,
           .members_change = true,
           .choices = [=] { return "--presumed " + choices->presumed; },
-          .quorum = kv::rpc::Quorum::all};
+          .quorum = kv::server::Quorum::all};
 }

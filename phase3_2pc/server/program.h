@@ -6,6 +6,6 @@
 
 namespace quintet {
 
-kv::rpc::ReplicaProgram two_phase_program();
+kv::server::ReplicaProgram two_phase_program();
 
 }  // namespace quintet

@@ -34,7 +34,7 @@ std::vector<host::ReplicaGauge> paxos_gauges() {
            }}};
 }
 
-rpc::ReplicaProgress progress_of(const Replica& replica) {
+server::ReplicaProgress progress_of(const Replica& replica) {
   const paxos::PaxosReplica::Gauges& gauges = as_paxos(replica).gauges();
   const std::uint64_t applied = as_paxos(replica).applied().value;
   return {.applied_entries = applied,
@@ -104,7 +104,7 @@ void add_flags(host::Flags& flags, Settings& settings) {
   });
 }
 
-std::unique_ptr<Replica> make(const rpc::ReplicaSettings& given, const Settings& settings) {
+std::unique_ptr<Replica> make(const server::ReplicaSettings& given, const Settings& settings) {
   paxos::PaxosOptions options = settings.paxos;
   options.seed = given.seed;
   options.log_level = given.log_level;
@@ -120,21 +120,21 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& given, const Settings&
 
 }  // namespace
 
-rpc::ReplicaProgram quintet::paxos_program() {
+server::ReplicaProgram quintet::paxos_program() {
   const auto settings = std::make_shared<Settings>();
   return {.name = "phase4_server",
           .purpose = "A replica of a key-value store, by Multi-Paxos.",
           .phase = host::Phase::paxos,
           .add_flags = [=](host::Flags& flags) { add_flags(flags, *settings); },
-          .make = [=](const rpc::ReplicaSettings& given) { return make(given, *settings); },
+          .make = [=](const server::ReplicaSettings& given) { return make(given, *settings); },
           .roles = {"proposer", "acceptor", "learner"},
-          .gauges = rpc::with_progress(progress_of, paxos_gauges()),
+          .gauges = server::with_progress(progress_of, paxos_gauges()),
           .serving = [](const Replica& replica) { return as_paxos(replica).serves(); },
           .members_change = true,
           .choices = [=] { return "--acceptor " + settings->memory; },
           .manners = [=] { return "--leader " + settings->leader; },
           .advised = [=] { return "--reads " + settings->reads; },
-          .quorum = rpc::Quorum::majority,
+          .quorum = server::Quorum::majority,
           .election_max = [=] { return settings->paxos.election_max; },
           .reads_are_recorded = [=] { return settings->leader == "none"; }};
 }

@@ -6,6 +6,6 @@
 
 namespace quintet {
 
-kv::rpc::ReplicaProgram paxos_program();
+kv::server::ReplicaProgram paxos_program();
 
 }  // namespace quintet

@@ -32,7 +32,7 @@ void add_flags(host::Flags& flags, RaftReplicaOptions& options) {
   });
 }
 
-std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaOptions options) {
+std::unique_ptr<Replica> make(const server::ReplicaSettings& settings, RaftReplicaOptions options) {
   options.heartbeat_every = options.election_timeout / 8;
   options.seed = settings.seed;
   options.log_level = settings.log_level;
@@ -77,7 +77,7 @@ std::vector<host::ReplicaGauge> gauges() {
   };
 }
 
-rpc::ReplicaProgress progress_of(const Replica& replica) {
+server::ReplicaProgress progress_of(const Replica& replica) {
   const RaftStore* raft_store = raft_store_of(replica);
   if (raft_store == nullptr) {
     return {};
@@ -100,18 +100,19 @@ bool serving(const Replica& replica) {
 }  // namespace
 }  // namespace kv::raft
 
-kv::rpc::ReplicaProgram quintet::raft_program() {
+kv::server::ReplicaProgram quintet::raft_program() {
   namespace raft = kv::raft;
   const auto options = std::make_shared<raft::RaftReplicaOptions>();
-  return {.name = "phase5_server",
-          .purpose = "A replica of a key-value store, by Raft.",
-          .phase = kv::host::Phase::raft,
-          .add_flags = [=](kv::host::Flags& flags) { raft::add_flags(flags, *options); },
-          .make = [=](const kv::rpc::ReplicaSettings& each) { return raft::make(each, *options); },
-          .roles = {"raft"},
-          .gauges = kv::rpc::with_progress(raft::progress_of, raft::gauges()),
-          .serving = raft::serving,
-          .members_change = true,
-          .quorum = kv::rpc::Quorum::majority,
-          .election_max = [=] { return 2 * options->election_timeout; }};
+  return {
+      .name = "phase5_server",
+      .purpose = "A replica of a key-value store, by Raft.",
+      .phase = kv::host::Phase::raft,
+      .add_flags = [=](kv::host::Flags& flags) { raft::add_flags(flags, *options); },
+      .make = [=](const kv::server::ReplicaSettings& each) { return raft::make(each, *options); },
+      .roles = {"raft"},
+      .gauges = kv::server::with_progress(raft::progress_of, raft::gauges()),
+      .serving = raft::serving,
+      .members_change = true,
+      .quorum = kv::server::Quorum::majority,
+      .election_max = [=] { return 2 * options->election_timeout; }};
 }

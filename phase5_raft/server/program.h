@@ -6,6 +6,6 @@
 
 namespace quintet {
 
-kv::rpc::ReplicaProgram raft_program();
+kv::server::ReplicaProgram raft_program();
 
 }  // namespace quintet

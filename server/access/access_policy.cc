@@ -5,9 +5,9 @@
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
-Result<> AccessPolicy::open(commands::Server& server) {
+Result<> AccessPolicy::open(dialects::Server& server) {
   credentials_ = options_.credentials;
   if (!credentials_) {
     auto read = host::Credentials::read({.tls = options_.security.tls});
@@ -160,4 +160,4 @@ void AccessPolicy::report(Level level, std::string_view event, const std::string
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -20,7 +20,7 @@
 #include "common/os/sockets/credentials.h"
 #include "server/protocol.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Thread-safe after open().
 class AccessPolicy {
@@ -41,13 +41,13 @@ class AccessPolicy {
 
   /// Reads the TLS files unless the credentials have them, and gives `server` the password. Fails
   /// if a setting would have no effect.
-  Result<> open(commands::Server& server);
+  Result<> open(dialects::Server& server);
 
   /// Returns null if this protocol's port is not encrypted.
   boost::asio::ssl::context* tls_for(Protocol protocol) const;
   host::Credentials::TlsContext tls_for_http() const;
   /// The result is empty if the line protocol asks for no password.
-  const PasswordCheck& line_password() const { return line_password_; }
+  const dialects::PasswordCheck& line_password() const { return line_password_; }
   /// A datagram can have neither a password nor TLS, so either one rules out all datagrams.
   bool closes_udp() const { return credentials_->has_password() || tls_ != nullptr; }
   /// Fails if other machines can reach `bound`, and it lacks the protection for that.
@@ -75,7 +75,7 @@ class AccessPolicy {
   host::Log& log_;
   std::shared_ptr<host::Credentials> credentials_;
   host::Credentials::TlsContext tls_;  // null: none
-  PasswordCheck line_password_;
+  dialects::PasswordCheck line_password_;
   std::atomic<bool> reload_failed_{false};
 
   Mutex mutex_;
@@ -85,4 +85,4 @@ class AccessPolicy {
   Instant remind_at_ QUINTET_GUARDED_BY(mutex_){};
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -6,13 +6,13 @@
 #include "common/dialects/resp_conversation.h"
 #include "phase1_sockets/line_connection.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
-CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
+CommandConnection::CommandConnection(sockets::ConnectionHome& home, sockets::ClientSocket client,
                                      DialectContext& dialects,
-                                     std::unique_ptr<commands::Conversation> conversation,
-                                     std::shared_ptr<commands::ClientActivity> activity)
-    : Connection(home, std::move(client)),
+                                     std::unique_ptr<dialects::Conversation> conversation,
+                                     std::shared_ptr<dialects::ClientActivity> activity)
+    : sockets::Connection(home, std::move(client)),
       runner_(dialects.runner),
       conversation_(std::move(conversation)),
       activity_(std::move(activity)),
@@ -20,12 +20,12 @@ CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
   needs_auth_ = conversation_->is_stranger();
 }
 
-Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
+sockets::Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
   if (activity_ && !bytes.empty()) {
     activity_->input_at.set(host::run_now());
   }
   output_ = &out;
-  const commands::Conversation::State state = conversation_->feed(bytes, out, *this);
+  const dialects::Conversation::State state = conversation_->feed(bytes, out, *this);
   output_ = nullptr;
   if (conversation_->quiet()) {
     writes_.on_quiet();
@@ -35,13 +35,13 @@ Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
   }
   needs_auth_ = needs_auth_ && conversation_->is_stranger();
   switch (state) {
-    case commands::Conversation::State::need_input:
+    case dialects::Conversation::State::need_input:
       return State::need_input;
-    case commands::Conversation::State::paused:
+    case dialects::Conversation::State::paused:
       return State::paused;
-    case commands::Conversation::State::full:
+    case dialects::Conversation::State::full:
       return State::full;
-    case commands::Conversation::State::finished:
+    case dialects::Conversation::State::finished:
       break;
   }
   return State::finished;
@@ -72,11 +72,11 @@ bool CommandConnection::is_idle(State state) const {
 /// during feed().
 Service::Done CommandConnection::later() {
   return [this](const Reply& reply) {
-    home_.late_replies.hand_over(*this, 0, reply, ReplySpace::reserved);
+    home_.late_replies.hand_over(*this, 0, reply, sockets::ReplySpace::reserved);
   };
 }
 
-void CommandConnection::deliver(std::uint64_t, const Reply& reply, ReplySpace) {
+void CommandConnection::deliver(std::uint64_t, const Reply& reply, sockets::ReplySpace) {
   conversation_->answer(reply, late_output(), *this);
   if (conversation_->quiet()) {
     writes_.on_quiet();
@@ -86,7 +86,7 @@ void CommandConnection::deliver(std::uint64_t, const Reply& reply, ReplySpace) {
 
 std::function<void()> CommandConnection::waker() {
   if (!alarm_) {
-    alarm_ = std::make_shared<Alarm>(*context_.loop, [this] {
+    alarm_ = std::make_shared<host::Alarm>(*context_.loop, [this] {
       alarm_at_ = never;
       schedule_feed();
     });
@@ -118,22 +118,22 @@ void CommandConnection::malformed(std::size_t bytes) {
 
 // --- the beginning and the end -------------------------------------------------------------------
 
-MakeConnection connection_maker(Protocol protocol, DialectContext& dialects) {
+sockets::MakeConnection connection_maker(Protocol protocol, DialectContext& dialects) {
   if (protocol == Protocol::line) {
-    return LineConnection::make;
+    return sockets::LineConnection::make;
   }
   if (protocol == Protocol::memcache) {
-    return [&dialects](ConnectionHome& home, ClientSocket client) {
-      auto conversation = std::make_unique<commands::MemcacheConversation>(dialects.server);
+    return [&dialects](sockets::ConnectionHome& home, sockets::ClientSocket client) {
+      auto conversation = std::make_unique<dialects::MemcacheConversation>(dialects.server);
       return std::make_unique<CommandConnection>(home, std::move(client), dialects,
                                                  std::move(conversation));
     };
   }
-  return [&dialects](ConnectionHome& home, ClientSocket client) {
-    auto activity = std::make_shared<commands::ClientActivity>(host::run_now());
-    auto conversation = std::make_unique<commands::RespConversation>(
+  return [&dialects](sockets::ConnectionHome& home, sockets::ClientSocket client) {
+    auto activity = std::make_shared<dialects::ClientActivity>(host::run_now());
+    auto conversation = std::make_unique<dialects::RespConversation>(
         dialects.server,
-        commands::Client{.id = client.id,
+        dialects::Client{.id = client.id,
                          .address = client.peer,
                          .reached = host::to_text(host::address_of(client.socket.number())),
                          .descriptor = client.socket.number(),
@@ -145,8 +145,8 @@ MakeConnection connection_maker(Protocol protocol, DialectContext& dialects) {
 
 /// Clients of the line protocol stay, because UNAVAILABLE already sends them to another server. A
 /// close could only make the outcome of their next write unknown.
-void dismiss_command_connections(TcpShare& share, std::uint64_t last_id) {
-  share.for_each([last_id](Connection& connection) {
+void dismiss_command_connections(sockets::TcpShare& share, std::uint64_t last_id) {
+  share.for_each([last_id](sockets::Connection& connection) {
     const auto* const client = dynamic_cast<CommandConnection*>(&connection);
     if (connection.id() <= last_id && client != nullptr && !client->follows_sentinel()) {
       connection.closer().drain();
@@ -154,8 +154,8 @@ void dismiss_command_connections(TcpShare& share, std::uint64_t last_id) {
   });
 }
 
-void cut_off_command_connections(TcpShare& share, std::uint64_t last_id) {
-  share.for_each([last_id](Connection& connection) {
+void cut_off_command_connections(sockets::TcpShare& share, std::uint64_t last_id) {
+  share.for_each([last_id](sockets::Connection& connection) {
     if (connection.id() <= last_id && dynamic_cast<CommandConnection*>(&connection) != nullptr) {
       connection.closer().stop_executing();
     }
@@ -163,4 +163,4 @@ void cut_off_command_connections(TcpShare& share, std::uint64_t last_id) {
   dismiss_command_connections(share, last_id);
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -10,16 +10,16 @@
 #include "server/dialects/dialect_context.h"
 #include "server/protocol.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
-class CommandConnection final : public Connection, private commands::Owner {
+class CommandConnection final : public sockets::Connection, private dialects::Owner {
  public:
   /// It keeps the times and the sizes of buffers in `activity` current, unless that is null.
-  CommandConnection(ConnectionHome& home, ClientSocket client, DialectContext& dialects,
-                    std::unique_ptr<commands::Conversation> conversation,
-                    std::shared_ptr<commands::ClientActivity> activity = nullptr);
+  CommandConnection(sockets::ConnectionHome& home, sockets::ClientSocket client,
+                    DialectContext& dialects, std::unique_ptr<dialects::Conversation> conversation,
+                    std::shared_ptr<dialects::ClientActivity> activity = nullptr);
 
-  void deliver(std::uint64_t number, const Reply& reply, ReplySpace space) override;
+  void deliver(std::uint64_t number, const Reply& reply, sockets::ReplySpace space) override;
   std::size_t unanswered() const override { return conversation_->unanswered(); }
   /// Returns true if the client only subscribes to Sentinel's channels.
   bool follows_sentinel() const { return activity_ && activity_->follows_sentinel.get(); }
@@ -37,7 +37,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   void on_output_size(std::size_t bytes) override;
   std::string_view close_reason() const override { return conversation_->ending(); }
 
-  commands::Runner& runner() override { return runner_; }
+  dialects::Runner& runner() override { return runner_; }
   Service::Done later() override;
   bool may_continue() override;
   bool has_output_space() override { return output_->size() < output_bytes_max(); }
@@ -47,20 +47,20 @@ class CommandConnection final : public Connection, private commands::Owner {
   void write_begins(Verb verb, ByteView key) override { writes_.write_begins(verb, key); }
   void outcome_is_unknown() override { writes_.write_is_unknown(); }
 
-  commands::Runner& runner_;
-  const std::unique_ptr<commands::Conversation> conversation_;
-  const std::shared_ptr<commands::ClientActivity> activity_;
-  std::shared_ptr<Alarm> alarm_;  // waker() creates it; wakers hold weak pointers to it
+  dialects::Runner& runner_;
+  const std::unique_ptr<dialects::Conversation> conversation_;
+  const std::shared_ptr<dialects::ClientActivity> activity_;
+  std::shared_ptr<host::Alarm> alarm_;  // waker() creates it; wakers hold weak pointers to it
   Instant alarm_at_ = never;
   DialectLog::Client writes_;
   const Bytes* output_ = nullptr;  // set while feed() runs
 };
 
 /// Returns what creates the connections of `protocol` on the loop of `dialects`.
-MakeConnection connection_maker(Protocol protocol, DialectContext& dialects);
+sockets::MakeConnection connection_maker(Protocol protocol, DialectContext& dialects);
 /// Drains the connections of Redis's and memcached's clients that have an ID up to `last_id`.
-void dismiss_command_connections(TcpShare& share, std::uint64_t last_id);
+void dismiss_command_connections(sockets::TcpShare& share, std::uint64_t last_id);
 /// Also drops their requests that have not begun, and closes even a subscriber.
-void cut_off_command_connections(TcpShare& share, std::uint64_t last_id);
+void cut_off_command_connections(sockets::TcpShare& share, std::uint64_t last_id);
 
-}  // namespace kv::sockets
+}  // namespace kv::server

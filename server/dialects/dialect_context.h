@@ -10,11 +10,11 @@
 #include "phase1_sockets/loop/loop_context.h"
 #include "server/dialects/dialect_log.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Use it from the loop's thread. `context` and the server must outlive it.
 struct DialectContext {
-  DialectContext(LoopContext& context, const commands::Server& its_server)
+  DialectContext(sockets::LoopContext& context, const dialects::Server& its_server)
       : server(its_server),
         runner(context.service,
                {.post = [&loop = *context.loop](
@@ -24,9 +24,9 @@ struct DialectContext {
                 .utc = []() -> Duration { return host::wall_now().time_since_epoch(); }}),
         log(*context.loop, context.log) {}
 
-  const commands::Server& server;
-  commands::Runner runner;
+  const dialects::Server& server;
+  dialects::Runner runner;
   DialectLog log;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

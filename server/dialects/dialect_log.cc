@@ -5,9 +5,9 @@
 
 #include "common/wire/logfmt.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
-DialectLog::DialectLog(EventLoop& loop, RequestLog& log)
+DialectLog::DialectLog(host::EventLoop& loop, sockets::RequestLog& log)
     : log_(log),
       keys_left_(log.wants_requests() ? keys_max + 1 : 0),
       pause_check_(loop, [this] { check_for_pause(); }) {}
@@ -51,4 +51,4 @@ void DialectLog::check_for_pause() {
   keys_left_ = keys_max + 1;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -14,7 +14,7 @@
 
 #include "phase1_sockets/loop/request_log.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 class DialectLog {
  public:
@@ -47,20 +47,20 @@ class DialectLog {
     bool is_writing_ = false;
   };
 
-  DialectLog(EventLoop& loop, RequestLog& log);
+  DialectLog(host::EventLoop& loop, sockets::RequestLog& log);
 
  private:
   void log_write(Verb verb, std::string_view key);
   void end_span();
   void check_for_pause();
 
-  RequestLog& log_;
+  sockets::RequestLog& log_;
   std::uint32_t keys_left_;  // including the line for all keys
   std::uint32_t writers_ = 0;
   std::uint64_t span_ = 0;   // 0: none is open
   bool is_unknown_ = false;  // a write of the span may still take effect
   bool has_news_ = false;    // a write has begun since check_for_pause()
-  Alarm pause_check_;
+  host::Alarm pause_check_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

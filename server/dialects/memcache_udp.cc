@@ -5,7 +5,7 @@
 
 #include "common/core/check.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 constexpr std::size_t header_bytes = 8;
@@ -24,7 +24,7 @@ void append_two_bytes(Bytes& out, std::size_t number) {
 }  // namespace
 
 /// The conversation of one datagram.
-class MemcacheUdp::Exchange final : public commands::Owner {
+class MemcacheUdp::Exchange final : public dialects::Owner {
  public:
   Exchange(MemcacheUdp& its_owner, std::uint16_t its_number)
       : owner(its_owner), number(its_number), conversation(its_owner.dialects_.server) {}
@@ -42,7 +42,7 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   }
   bool done() const { return conversation.quiet(); }
 
-  commands::Runner& runner() override { return owner.dialects_.runner; }
+  dialects::Runner& runner() override { return owner.dialects_.runner; }
   Service::Done later() override {
     return [this](const Reply& reply) { owner.late_.put({.exchange = this, .reply = reply}); };
   }
@@ -57,15 +57,16 @@ class MemcacheUdp::Exchange final : public commands::Owner {
 
   MemcacheUdp& owner;
   const std::uint16_t number;
-  commands::MemcacheConversation conversation;
+  dialects::MemcacheConversation conversation;
   DialectLog::Client writes{owner.dialects_.log};
   Bytes answer;
   sockaddr_in6 from{};  // or a sockaddr_in, which is shorter
   socklen_t from_bytes = 0;
-  DatagramSource local;
+  host::DatagramSource local;
 };
 
-MemcacheUdp::MemcacheUdp(LoopContext& context, Descriptor socket, DialectContext& dialects)
+MemcacheUdp::MemcacheUdp(sockets::LoopContext& context, host::Descriptor socket,
+                         DialectContext& dialects)
     : context_(context),
       socket_(std::move(socket)),
       dialects_(dialects),
@@ -115,7 +116,7 @@ void MemcacheUdp::again() {
 /// Reads one datagram. Returns whether more may wait.
 bool MemcacheUdp::receive() {
   iovec buffer{.iov_base = input_.get(), .iov_len = input_bytes_max};
-  ControlBuffer control;
+  host::ControlBuffer control;
   sockaddr_in6 from{};
   msghdr header{.msg_name = &from,
                 .msg_namelen = sizeof from,
@@ -135,7 +136,7 @@ bool MemcacheUdp::receive() {
   Exchange& exchange = exchanges_.emplace_back(*this, two_bytes_at(datagram, 0));
   exchange.from = from;
   exchange.from_bytes = header.msg_namelen;
-  exchange.local = source_of_answer(header);
+  exchange.local = host::source_of_answer(header);
   if (two_bytes_at(datagram, 4) != 1) {
     exchange.answer = "SERVER_ERROR multi-packet request not supported\r\n";
   } else {
@@ -171,9 +172,9 @@ void MemcacheUdp::send(const Exchange& exchange) {
     sockaddr_in6 to = exchange.from;
     msghdr header{
         .msg_name = &to, .msg_namelen = exchange.from_bytes, .msg_iov = &buffer, .msg_iovlen = 1};
-    ControlBuffer control;
-    if (brings_destinations(socket_.number())) {
-      send_from(exchange.local, header, control);
+    host::ControlBuffer control;
+    if (host::brings_destinations(socket_.number())) {
+      host::send_from(exchange.local, header, control);
     }
     // UDP may lose any datagram, so we drop what the kernel does not take. The client will retry.
     if (::sendmsg(socket_.number(), &header, MSG_DONTWAIT) < 0) {
@@ -184,4 +185,4 @@ void MemcacheUdp::send(const Exchange& exchange) {
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

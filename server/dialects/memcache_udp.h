@@ -18,10 +18,10 @@
 #include "common/os/net/datagram_source.h"
 #include "server/dialects/dialect_context.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Use it from the loop's thread.
-class MemcacheUdp final : private Again {
+class MemcacheUdp final : private host::Again {
  public:
   static constexpr std::size_t datagram_bytes_max = 1400;  // header included
   static constexpr std::size_t answer_bytes_max = 64 * 1024;
@@ -31,7 +31,7 @@ class MemcacheUdp final : private Again {
   /// After drain() it reads until the socket is empty, but for no more turns than this.
   static constexpr int last_turns_max = 256;
 
-  MemcacheUdp(LoopContext& context, Descriptor socket, DialectContext& dialects);
+  MemcacheUdp(sockets::LoopContext& context, host::Descriptor socket, DialectContext& dialects);
   MemcacheUdp(const MemcacheUdp&) = delete;
   MemcacheUdp& operator=(const MemcacheUdp&) = delete;
   /// The service must have answered every submitted request.
@@ -52,15 +52,15 @@ class MemcacheUdp final : private Again {
   void send(const Exchange& exchange);
   void send_finished();
 
-  LoopContext& context_;
-  Descriptor socket_;
-  EventPointer event_;  // null after the server has stopped reading
+  sockets::LoopContext& context_;
+  host::Descriptor socket_;
+  host::EventPointer event_;  // null after the server has stopped reading
   DialectContext& dialects_;
   std::unique_ptr<char[]> input_;
   std::list<Exchange> exchanges_;
-  Inbox<Late> late_;
+  host::Inbox<Late> late_;
   std::function<void()> drained_;
   int last_turns_ = 0;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -15,7 +15,7 @@
 #include "common/dialects/script.h"
 #include "common/os/clock.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 constexpr std::array<std::string_view, 6> stat_names{
@@ -31,7 +31,7 @@ std::string info_field(std::string_view name, std::uint64_t value) {
 }
 
 std::string size_fields(const std::string& name, std::uint64_t bytes) {
-  return info_field(name, bytes) + info_field(name + "_human", commands::human_bytes(bytes));
+  return info_field(name, bytes) + info_field(name + "_human", dialects::human_bytes(bytes));
 }
 
 std::string system_field() {
@@ -73,31 +73,32 @@ const char* memory_policy_of(const RedisInfo::Options& options) {
 
 }  // namespace
 
-RedisInfo::RedisInfo(Options options, std::vector<const LoopCounters*> loops)
+RedisInfo::RedisInfo(Options options, std::vector<const sockets::LoopCounters*> loops)
     : options_(std::move(options)),
       loops_(std::move(loops)),
       started_(host::run_now()),
       started_s_(static_cast<std::uint64_t>(
           std::chrono::floor<std::chrono::seconds>(host::wall_now().time_since_epoch()).count())),
-      run_id_(commands::sha1_of(std::to_string(options_.port) + " " + std::to_string(::getpid()) +
+      run_id_(dialects::sha1_of(std::to_string(options_.port) + " " + std::to_string(::getpid()) +
                                 " " +
                                 std::to_string(host::wall_now().time_since_epoch().count()))) {}
 
-std::uint64_t RedisInfo::sum(Counter LoopCounters::*counter) const {
-  return sum_of(loops_, [counter](const LoopCounters* loop) { return (loop->*counter).read(); });
+std::uint64_t RedisInfo::sum(host::Counter sockets::LoopCounters::*counter) const {
+  return sum_of(loops_,
+                [counter](const sockets::LoopCounters* loop) { return (loop->*counter).read(); });
 }
 
 RedisInfo::Stats RedisInfo::stats() const {
-  std::uint64_t executed = sum(&LoopCounters::commands);
-  for (const LoopCounters* const loop : loops_) {
-    executed += sum_of(loop->requests, &Counter::read);
+  std::uint64_t executed = sum(&sockets::LoopCounters::commands);
+  for (const sockets::LoopCounters* const loop : loops_) {
+    executed += sum_of(loop->requests, &host::Counter::read);
   }
   return {options_.evicted ? options_.evicted() : 0,
-          sum(&LoopCounters::connections_total),
+          sum(&sockets::LoopCounters::connections_total),
           executed,
-          sum(&LoopCounters::bytes_in),
-          sum(&LoopCounters::bytes_out),
-          sum(&LoopCounters::connections_refused)};
+          sum(&sockets::LoopCounters::bytes_in),
+          sum(&sockets::LoopCounters::bytes_out),
+          sum(&sockets::LoopCounters::connections_refused)};
 }
 
 void RedisInfo::reset() {
@@ -127,7 +128,8 @@ std::string RedisInfo::lines() const {
   text += info_field("uptime_in_seconds", uptime_s);
   text += info_field("uptime_in_days", uptime_s / day_s);
 
-  text += "# Clients\r\n" + info_field("connected_clients", sum(&LoopCounters::connections));
+  text +=
+      "# Clients\r\n" + info_field("connected_clients", sum(&sockets::LoopCounters::connections));
   text += info_field("blocked_clients", "0");
   text += info_field("maxclients", options_.connections_max);
 
@@ -153,4 +155,4 @@ std::map<std::string, std::string> RedisInfo::settings() const {
           {"timeout", std::to_string(idle_s)}};
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -13,7 +13,7 @@
 #include "common/core/time.h"
 #include "phase1_sockets/loop/counters.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Thread-safe. It never uses the store, which may be locked while it runs.
 class RedisInfo {
@@ -31,7 +31,7 @@ class RedisInfo {
   };
 
   /// The counters in `loops` must outlive this object.
-  RedisInfo(Options options, std::vector<const LoopCounters*> loops);
+  RedisInfo(Options options, std::vector<const sockets::LoopCounters*> loops);
 
   /// Returns the lines for commands::Server::info.
   std::string lines() const;
@@ -46,12 +46,12 @@ class RedisInfo {
   /// These have the same order as their names in redis_info.cc.
   using Stats = std::array<std::uint64_t, 6>;
 
-  std::uint64_t sum(Counter LoopCounters::*counter) const;
+  std::uint64_t sum(host::Counter sockets::LoopCounters::*counter) const;
   Stats stats() const;
   std::string stats_section() const;
 
   const Options options_;
-  const std::vector<const LoopCounters*> loops_;
+  const std::vector<const sockets::LoopCounters*> loops_;
   const Instant started_;
   const std::uint64_t started_s_;
   const std::string run_id_;
@@ -59,4 +59,4 @@ class RedisInfo {
   Stats at_reset_ QUINTET_GUARDED_BY(mutex_){};
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -5,7 +5,7 @@
 
 #include "common/os/disk/sync_times.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics) {
   using Kind = host::Metric::Kind;
@@ -53,4 +53,4 @@ std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics)
   return metrics;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

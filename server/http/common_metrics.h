@@ -6,9 +6,9 @@
 
 #include "common/os/metric.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Adds the metrics that this server has no source for, with a value that means "no trouble".
 std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics);
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -11,7 +11,7 @@
 
 #include "common/os/net/event_loop.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 struct HttpRequest {
@@ -52,7 +52,7 @@ bool read_request_line(ByteView line, HttpRequest& request) {
   request.method = line.substr(0, first);
   request.version = version == "HTTP/1.0" || version == "HTTP/0.9" ? version : request.version;
   const std::string target{line.substr(first + 1, last - first - 1)};
-  const std::unique_ptr<evhttp_uri, Release<evhttp_uri_free>> uri{
+  const std::unique_ptr<evhttp_uri, host::Release<evhttp_uri_free>> uri{
       evhttp_uri_parse_with_flags(target.c_str(), EVHTTP_URI_NONCONFORMANT)};
   const char* const path = uri ? evhttp_uri_get_path(uri.get()) : nullptr;
   request.path = path != nullptr ? path : "";
@@ -150,4 +150,4 @@ std::optional<Bytes> answer_http(ByteView input, const HttpPages& pages, const H
   return std::nullopt;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

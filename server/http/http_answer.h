@@ -10,7 +10,7 @@
 #include "common/core/bytes.h"
 #include "common/core/time.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// The loop's thread calls these, once for each request.
 struct HttpPages {
@@ -33,4 +33,4 @@ struct HttpLimits {
 /// It does not wait for a body, since no page needs one.
 std::optional<Bytes> answer_http(ByteView input, const HttpPages& pages, const HttpLimits& limits);
 
-}  // namespace kv::sockets
+}  // namespace kv::server

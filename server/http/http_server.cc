@@ -20,17 +20,17 @@
 #include "common/os/process/descriptor.h"
 #include "common/os/sockets/tls_pipe.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
-EventPointer new_event(event_base* base, int socket, short what, event_callback_fn call,
-                       void* self) {
-  EventPointer made{event_new(base, socket, what, call, self)};
+host::EventPointer new_event(event_base* base, int socket, short what, event_callback_fn call,
+                             void* self) {
+  host::EventPointer made{event_new(base, socket, what, call, self)};
   check(made != nullptr);  // it can only fail without memory
   return made;
 }
 
-void start_timer(const EventPointer& timer, Duration after) {
+void start_timer(const host::EventPointer& timer, Duration after) {
   const timeval time = host::timeval_of(after);
   check(event_add(timer.get(), &time) == 0);
 }
@@ -38,7 +38,7 @@ void start_timer(const EventPointer& timer, Duration after) {
 }  // namespace
 
 struct HttpServer::Door final : HttpServer {
-  Door(event_base* loop, std::vector<Descriptor> sockets,
+  Door(event_base* loop, std::vector<host::Descriptor> sockets,
        std::shared_ptr<boost::asio::ssl::context> encryption, HttpPages what,
        const HttpLimits& bounds);
 
@@ -58,17 +58,17 @@ struct HttpServer::Door final : HttpServer {
   const std::shared_ptr<boost::asio::ssl::context> tls;  // null: plain HTTP
   const HttpPages pages;
   const HttpLimits limits;
-  std::vector<Descriptor> listeners;
-  std::vector<EventPointer> accept_events;  // one for each listener
-  std::list<Connection> open;               // the oldest first
-  EventPointer tick;
+  std::vector<host::Descriptor> listeners;
+  std::vector<host::EventPointer> accept_events;  // one for each listener
+  std::list<Connection> open;                     // the oldest first
+  host::EventPointer tick;
   std::function<void()> drained;
 };
 
 /// Reads one request, sends the answer and its FIN, and drops input until the client closes.
 /// An earlier close could destroy the page (tcp_peer.h).
 struct HttpServer::Connection {
-  Connection(Door& owner, Descriptor accepted)
+  Connection(Door& owner, host::Descriptor accepted)
       : door{owner},
         socket{std::move(accepted)},
         tls{door.tls ? std::make_unique<host::TlsPipe>(*door.tls, host::TlsSide::server) : nullptr},
@@ -77,7 +77,7 @@ struct HttpServer::Connection {
         deadline{new_event(door.base, -1, 0, on_event, this)} {}
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
-  ~Connection() { discard_unread(socket.number()); }
+  ~Connection() { host::discard_unread(socket.number()); }
 
   static void on_event(evutil_socket_t, short what, void* self) {
     auto& connection = *static_cast<Connection*>(self);
@@ -149,15 +149,15 @@ struct HttpServer::Connection {
     return !has_received_fin;
   }
 
-  bool is_page_delivered() const { return is_lingering && is_delivered(socket.number()); }
+  bool is_page_delivered() const { return is_lingering && host::is_delivered(socket.number()); }
   bool uses_reserve() const { return !host::is_for_clients(socket.number()); }
 
   Door& door;
-  const Descriptor socket;
+  const host::Descriptor socket;
   const std::unique_ptr<host::TlsPipe> tls;  // null: plain HTTP
-  const EventPointer readable;
-  const EventPointer writable;
-  const EventPointer deadline;
+  const host::EventPointer readable;
+  const host::EventPointer writable;
+  const host::EventPointer deadline;
   Bytes request;
   Bytes output;
   std::size_t sent = 0;       // this many bytes of the output are sent
@@ -167,7 +167,7 @@ struct HttpServer::Connection {
   bool had_input = false;  // input came since the last sweep
 };
 
-HttpServer::Door::Door(event_base* loop, std::vector<Descriptor> sockets,
+HttpServer::Door::Door(event_base* loop, std::vector<host::Descriptor> sockets,
                        std::shared_ptr<boost::asio::ssl::context> encryption, HttpPages what,
                        const HttpLimits& bounds)
     : base{loop},
@@ -178,7 +178,7 @@ HttpServer::Door::Door(event_base* loop, std::vector<Descriptor> sockets,
   const auto on_accept = [](evutil_socket_t listener, short, void* self) {
     static_cast<Door*>(self)->accept_one(listener);
   };
-  for (const Descriptor& listener : listeners) {
+  for (const host::Descriptor& listener : listeners) {
     host::close_on_fork(listener.number());
     accept_events.push_back(
         new_event(base, listener.number(), EV_READ | EV_PERSIST, on_accept, this));
@@ -191,17 +191,17 @@ HttpServer::Door::Door(event_base* loop, std::vector<Descriptor> sockets,
 }
 
 bool HttpServer::Door::start_accepting() {
-  return std::ranges::all_of(accept_events, [](const EventPointer& accept_event) {
+  return std::ranges::all_of(accept_events, [](const host::EventPointer& accept_event) {
     return event_add(accept_event.get(), nullptr) == 0;
   });
 }
 
 void HttpServer::Door::accept_one(int listener) {
-  Descriptor socket{::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
+  host::Descriptor socket{::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
   if (!socket.open()) {
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       // accept() would fail again and again, so the listeners pause until the next sweep.
-      for (const EventPointer& accept_event : accept_events) {
+      for (const host::EventPointer& accept_event : accept_events) {
         event_del(accept_event.get());
       }
     }
@@ -254,14 +254,14 @@ void HttpServer::Door::drain(std::function<void()> done) {
     return !works || !one.send();
   });
   drained = std::move(done);
-  start_timer(tick, stop_check_interval);
+  start_timer(tick, host::stop_check_interval);
   sweep();
 }
 
 Result<std::unique_ptr<HttpServer>> HttpServer::listen(
     event_base* base, const host::Endpoint& endpoint, HttpPages pages, const HttpLimits& limits,
     std::shared_ptr<boost::asio::ssl::context> tls) {
-  auto sockets = listen_tcp_all(endpoint, "http");
+  auto sockets = host::listen_tcp_all(endpoint, "http");
   if (!sockets) {
     return sockets.error();
   }
@@ -273,4 +273,4 @@ Result<std::unique_ptr<HttpServer>> HttpServer::listen(
   return door;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

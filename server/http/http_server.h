@@ -22,7 +22,7 @@
 
 struct event_base;
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// Use it on its loop's thread. Its destruction closes the listeners and all connections.
 class HttpServer {
@@ -49,4 +49,4 @@ class HttpServer {
   struct Door;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -9,7 +9,7 @@
 
 #include "common/wire/json_object.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 void append_number(std::string& text, double value) {
@@ -49,55 +49,61 @@ std::string_view name_of(Metric::Kind kind) {
 
 }  // namespace
 
-std::vector<Metric> sum_up(const std::vector<const LoopCounters*>& contexts) {
+std::vector<Metric> sum_up(const std::vector<const sockets::LoopCounters*>& contexts) {
   std::vector<Metric> metrics;
   // `of` is a member or a function.
   const auto add = [&](Metric::Kind kind, const char* name, const char* help, const auto& of,
                        std::string label = {}) {
     double sum = 0;
-    for (const LoopCounters* context : contexts) {
+    for (const sockets::LoopCounters* context : contexts) {
       sum += static_cast<double>(std::invoke(of, *context).read());
     }
     metrics.push_back({kind, name, help, std::move(label), sum});
   };
-  add(Metric::Kind::gauge, "connections", "TCP connections now", &LoopCounters::connections);
+  add(Metric::Kind::gauge, "connections", "TCP connections now",
+      &sockets::LoopCounters::connections);
   // OpenMetrics removes _total from a counter's name. So the gauge has another name than the next
   // counter.
-  add(Metric::Kind::gauge, "connections_open", "TCP connections now", &LoopCounters::connections);
+  add(Metric::Kind::gauge, "connections_open", "TCP connections now",
+      &sockets::LoopCounters::connections);
   add(Metric::Kind::counter, "connections_total", "TCP connections taken up",
-      &LoopCounters::connections_total);
+      &sockets::LoopCounters::connections_total);
   add(Metric::Kind::counter, "connections_refused_total",
-      "TCP connections refused: the limit, or no descriptor", &LoopCounters::connections_refused);
+      "TCP connections refused: the limit, or no descriptor",
+      &sockets::LoopCounters::connections_refused);
   for (std::size_t i = 0; i < verb_table.size(); ++i) {
     if (verb_table[i].method.id != 0) {  // clients can ask for it
       add(
           Metric::Kind::counter, "requests_total", "Requests submitted",
-          [i](const LoopCounters& of) -> const Counter& { return of.requests[i]; },
+          [i](const sockets::LoopCounters& of) -> const host::Counter& { return of.requests[i]; },
           fmt::format("verb=\"{}\"", verb_table[i].name));
     }
   }
   add(Metric::Kind::counter, "commands_total", "Commands of Redis's and memcached's clients",
-      &LoopCounters::commands);
-  add(Metric::Kind::counter, "malformed_total", "Invalid requests", &LoopCounters::malformed);
-  add(Metric::Kind::counter, "received_bytes_total", "Bytes from clients", &LoopCounters::bytes_in);
-  add(Metric::Kind::counter, "sent_bytes_total", "Bytes to clients", &LoopCounters::bytes_out);
+      &sockets::LoopCounters::commands);
+  add(Metric::Kind::counter, "malformed_total", "Invalid requests",
+      &sockets::LoopCounters::malformed);
+  add(Metric::Kind::counter, "received_bytes_total", "Bytes from clients",
+      &sockets::LoopCounters::bytes_in);
+  add(Metric::Kind::counter, "sent_bytes_total", "Bytes to clients",
+      &sockets::LoopCounters::bytes_out);
   add(Metric::Kind::counter, "datagrams_received_total", "UDP datagrams from clients",
-      &LoopCounters::datagrams_in);
+      &sockets::LoopCounters::datagrams_in);
   add(Metric::Kind::counter, "datagrams_sent_total", "UDP datagrams to clients",
-      &LoopCounters::datagrams_out);
+      &sockets::LoopCounters::datagrams_out);
   add(Metric::Kind::counter, "answers_unsendable_total", "UDP answers the kernel did not take",
-      &LoopCounters::answers_unsendable);
+      &sockets::LoopCounters::answers_unsendable);
   add(Metric::Kind::gauge, "answer_bytes_held",
       "Bytes of answers that wait for their turn or for their TCP client",
-      &LoopCounters::answer_bytes_held);
+      &sockets::LoopCounters::answer_bytes_held);
   add(Metric::Kind::counter, "reads_put_off_total",
       "Late answers to gets that were dropped for lack of room, and requested again",
-      &LoopCounters::reads_put_off);
-  for (std::size_t i = 0; i < static_cast<std::size_t>(Wait::dialect); ++i) {
+      &sockets::LoopCounters::reads_put_off);
+  for (std::size_t i = 0; i < static_cast<std::size_t>(host::Wait::dialect); ++i) {
     add(
         Metric::Kind::counter, "timeouts_total", "Connections ended by a deadline",
-        [i](const LoopCounters& of) -> const Counter& { return of.timeouts[i]; },
-        fmt::format("wait=\"{}\"", name_of(static_cast<Wait>(i))));
+        [i](const sockets::LoopCounters& of) -> const host::Counter& { return of.timeouts[i]; },
+        fmt::format("wait=\"{}\"", name_of(static_cast<host::Wait>(i))));
   }
   return metrics;
 }
@@ -145,4 +151,4 @@ std::string to_json(const std::vector<Metric>& all) {
   return page.text() + "\n";
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::server

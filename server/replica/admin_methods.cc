@@ -11,12 +11,12 @@
 #include "server/replica/operator/operator_methods.h"
 #include "server/replica/replica_server_parts.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
-void serve_members(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers) {
+void serve_members(rpc::Dispatcher& dispatcher, host::ReplicaHost& host, rpc::Callers callers) {
   dispatcher.serve_late(members_change, {.callers = callers},
-                        [&host](const CallContext&, const MemberChange& change,
+                        [&host](const rpc::CallContext&, const MemberChange& change,
                                 std::function<void(const Reply&)> answer) {
                           if (change.verb == MemberVerb::resign) {
                             return answer({.status = Status::bad_request,
@@ -25,13 +25,14 @@ void serve_members(Dispatcher& dispatcher, host::ReplicaHost& host, Callers call
                           }
                           host.change_members(change, std::move(answer));
                         });
-  dispatcher.serve(members_list, {.callers = callers},
-                   [&host](const CallContext&, const Nothing&) { return host.members(); });
+  dispatcher.serve(
+      members_list, {.callers = callers},
+      [&host](const rpc::CallContext&, const rpc::Nothing&) { return host.members(); });
 }
 
-void serve_roles(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers) {
+void serve_roles(rpc::Dispatcher& dispatcher, host::ReplicaHost& host, rpc::Callers callers) {
   dispatcher.serve_late(roles_change, {.callers = callers},
-                        [&host](const CallContext&, const RoleChange& change,
+                        [&host](const rpc::CallContext&, const RoleChange& change,
                                 std::function<void(const Reply&)> answer) {
                           if (change.kills && change.down_ms > 0) {
                             host.fail_role(change.role, std::chrono::milliseconds{change.down_ms},
@@ -45,9 +46,9 @@ void serve_roles(Dispatcher& dispatcher, host::ReplicaHost& host, Callers caller
 }
 
 /// `about` has this replica's phase, cluster and node.
-void serve_backups(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers,
+void serve_backups(rpc::Dispatcher& dispatcher, host::ReplicaHost& host, rpc::Callers callers,
                    const BackupAnswer& about) {
-  const auto serve = [&host, about](const CallContext& /*context*/, const BackupStep& step,
+  const auto serve = [&host, about](const rpc::CallContext& /*context*/, const BackupStep& step,
                                     std::function<void(const BackupAnswer&)> answer) {
     host.submit(command_of(step), [&host, about, answer = std::move(answer)](const Reply& reply) {
       BackupAnswer whole = about;
@@ -93,7 +94,8 @@ ServerStatus status_from(const ReplicaParts& parts) {
 
 void serve_admin_methods(ReplicaParts& parts) {
   // These methods can stop a cluster, or show its members and data. So they need a peer's trust.
-  const Callers callers = parts.flags.secret_file.empty() ? Callers::all : Callers::trusted;
+  const rpc::Callers callers =
+      parts.flags.secret_file.empty() ? rpc::Callers::all : rpc::Callers::trusted;
   serve_members(parts.dispatcher, *parts.replica, callers);
   serve_roles(parts.dispatcher, *parts.replica, callers);
   serve_backups(parts.dispatcher, *parts.replica, callers,
@@ -102,7 +104,7 @@ void serve_admin_methods(ReplicaParts& parts) {
                  .node = parts.flags.server.node.value});
   parts.dispatcher.serve(
       server_status, {.callers = callers},
-      [&parts](const CallContext&, const Nothing&) { return status_from(parts); });
+      [&parts](const rpc::CallContext&, const rpc::Nothing&) { return status_from(parts); });
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

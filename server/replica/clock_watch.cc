@@ -7,7 +7,7 @@
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// If the process is paused between its readings of the two clocks, the report would wrongly show
 /// that the kept time is ahead. So this function then reads both again.
@@ -124,4 +124,4 @@ Duration ClockWatch::skew() {
   return latest && own.utc > *latest ? own.utc - *latest : Duration{};
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -18,7 +18,7 @@
 #include "common/replica/members/members.h"
 #include "server/replica/peers/peer_options.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Thread-safe.
 class ClockWatch {
@@ -66,4 +66,4 @@ class ClockWatch {
   Instant warn_at_ QUINTET_GUARDED_BY(mutex_){};
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -12,7 +12,7 @@
 #include "common/replica/members/descent.h"
 #include "common/wire/logfmt.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 /// Only a refusal that lasts this long is reported, because nodes are refused briefly whenever
@@ -426,4 +426,4 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
   return all;
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -15,7 +15,7 @@
 #include "server/replica/peers/peer_contact.h"
 #include "server/replica/replica_program.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// The settings of a replica that stay the same while it runs.
 struct ReplicaSetup {
@@ -74,4 +74,4 @@ bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
 std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
                                const PeerContacts& contacts, bool serves, Instant now);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 bool names_loopback(const host::Endpoint& endpoint) {
@@ -139,4 +139,4 @@ std::string advice_for_ports(const host::ServerFlags& flags,
   return "Each server on a machine needs its own ports (port 0 picks a free port): add" + others;
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

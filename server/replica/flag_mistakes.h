@@ -10,7 +10,7 @@
 #include "common/core/result.h"
 #include "common/os/process/server_flags.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Returns this replica's entry in --peers as HOST:PORT, or an empty string if there is none.
 std::string own_entry(const host::ServerFlags& flags);
@@ -33,4 +33,4 @@ std::optional<std::string> doubt_about(const host::ServerFlags& flags,
 /// "--tcp".
 std::string advice_for_ports(const host::ServerFlags& flags, const std::vector<std::string>& taken);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -9,9 +9,9 @@
 #include "server/access/access_policy.h"
 #include "server/replica/flag_mistakes.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
-Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
+Result<> check_ports(const host::ServerFlags& server, rpc::RpcServer& rpc) {
   std::optional<Error> first;
   std::vector<std::string> taken;  // collects all ports in use, so that one correction is enough
   const auto record_failure = [&](const std::string& flag, const Error& error) {
@@ -39,14 +39,14 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     if (endpoint.off) {
       continue;
     }
-    if (auto socket = sockets::listen_tcp(endpoint, name)) {
+    if (auto socket = host::listen_tcp(endpoint, name)) {
       held.push_back(std::move(*socket));
     } else {
       record_failure(std::string{"--"} + name, socket.error());
     }
   }
   if (!server.udp.off) {
-    if (const auto bound = sockets::bind_udp(server.udp, 1); !bound) {
+    if (const auto bound = host::bind_udp(server.udp, 1); !bound) {
       record_failure("--udp", bound.error());
     }
   }
@@ -61,22 +61,22 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
 
 Result<> check_exposure(const host::ServerFlags& server,
                         const std::shared_ptr<host::Credentials>& credentials, host::Log& log) {
-  sockets::AccessPolicy::Options options;
+  AccessPolicy::Options options;
   options.security = server.security;
   options.tls_ports = server.tls_ports;
   options.credentials = credentials;
-  commands::Server without_clients;
-  sockets::AccessPolicy policy{std::move(options), log};
+  dialects::Server without_clients;
+  AccessPolicy policy{std::move(options), log};
   if (Result<> opened = policy.open(without_clients); !opened) {
     return opened;
   }
-  using enum sockets::Protocol;
+  using enum Protocol;
   for (const auto& [protocol, endpoint] :
        {std::pair{line, server.tcp}, {resp, server.resp}, {memcache, server.memcache}}) {
     if (endpoint.off) {
       continue;
     }
-    const auto bound = sockets::listen_tcp_all(endpoint, flag_of(protocol));
+    const auto bound = host::listen_tcp_all(endpoint, flag_of(protocol));
     if (!bound) {
       return bound.error();
     }
@@ -89,4 +89,4 @@ Result<> check_exposure(const host::ServerFlags& server,
   return {};
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -9,16 +9,16 @@
 #include "common/os/process/server_flags.h"
 #include "phase2_rpc/server/rpc_server.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Binds the RPC port and keeps it. Also tests the client ports, but releases them again, because
 /// the server opens them only after the replica has loaded its data. The Error has the first
 /// failure, and advice for all ports that are in use.
-Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc);
+Result<> check_ports(const host::ServerFlags& server, rpc::RpcServer& rpc);
 
 /// Fails if other machines can reach a client port that lacks protection. The same check runs again
 /// when the port is opened.
 Result<> check_exposure(const host::ServerFlags& server,
                         const std::shared_ptr<host::Credentials>& credentials, host::Log& log);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

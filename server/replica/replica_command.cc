@@ -9,7 +9,7 @@
 #include "server/replica/replica_server.h"
 #include "server/replica/replica_server_parts.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 /// Carries out --found: prepares the data directory for one of the first members of a new cluster.
@@ -64,8 +64,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
           : recording_program(program, settings.record, {argv + 1, argv + argc});
   // The time limit is two drain timeouts: one to finish the requests on the client ports, and then
   // one for the replica's host.
-  return sockets::run_server(program.name, 2 * settings.drain_timeout,
-                             server_options_of(served, settings));
+  return run_server(program.name, 2 * settings.drain_timeout, server_options_of(served, settings));
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

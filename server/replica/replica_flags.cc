@@ -8,7 +8,7 @@
 #include "common/os/disk/directory_owner.h"
 #include "server/replica/flag_mistakes.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 Result<> check_failing_roles(const ReplicaProgram& program, const ReplicaFlags& flags) {
@@ -134,4 +134,4 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   });
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -14,7 +14,7 @@
 #include "common/replica/threads/replica_host.h"
 #include "server/replica/replica_program.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 struct ReplicaFlags {
   host::ServerFlags server;
@@ -51,4 +51,4 @@ Result<> check_safe_with_peers(const ReplicaFlags& flags);
 /// that the program does not have.
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

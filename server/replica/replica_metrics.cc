@@ -6,7 +6,7 @@
 
 #include "server/replica/operator/operator_methods.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 using host::Counter;
@@ -133,4 +133,4 @@ void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>
       std::chrono::duration<double>{skew}.count());
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -11,7 +11,7 @@
 #include "common/replica/threads/peer_transport.h"
 #include "common/replica/threads/replica_host.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Any thread may call this. `gauges` must be the gauges that the host was started with.
 void append_replica_metrics(const host::ReplicaHost& host,
@@ -25,4 +25,4 @@ std::optional<std::size_t> lag_gauge_among(const std::vector<host::ReplicaGauge>
 /// Appends `store_full` and `clock_skew_seconds`. `skew` is the result of ClockWatch::skew().
 void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>& metrics);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -15,7 +15,7 @@
 #include "common/os/process/server_flags.h"
 #include "common/replica/threads/replica_host.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// The settings from which a phase creates its replica.
 struct ReplicaSettings {
@@ -66,4 +66,4 @@ struct ReplicaProgram {
   std::function<bool()> reads_are_recorded = [] { return false; };
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

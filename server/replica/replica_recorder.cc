@@ -16,7 +16,7 @@
 #include "common/os/process/standard_output.h"
 #include "common/replica/threads/replica_recording.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 /// Each chunk is written to the kernel before the recorded call is made. So it survives if the
@@ -160,4 +160,4 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
   return host::exit_when_printed(program.name, 0);
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

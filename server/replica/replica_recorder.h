@@ -7,7 +7,7 @@
 
 #include "server/replica/replica_program.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Returns `program` changed so that its replica writes a recording to `folder`, as
 /// nodeN-TIME.recording. If writing fails, one line on standard error reports that, and the replica
@@ -27,4 +27,4 @@ struct ReplayFlags {
 /// not a recording of this program.
 int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -40,7 +40,7 @@
 #include "server/replica/restart/other_peers.h"
 #include "server/replica/second_cluster.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 using wire::LogFields;
@@ -111,7 +111,7 @@ Result<> refuse_unplanned_founding(host::Disk& disk, const host::ServerFlags& se
 /// Returns the address at which the other replicas reach this one. That is its entry in --peers,
 /// which all replicas share. Without an entry it is the listening address, unless that is a
 /// wildcard.
-std::string address_of(const host::ServerFlags& server, const RpcServer& rpc) {
+std::string address_of(const host::ServerFlags& server, const rpc::RpcServer& rpc) {
   if (std::string entry = own_entry(server); !entry.empty() || server.rpc.off) {
     return entry;
   }
@@ -161,7 +161,7 @@ Result<> found_replica(host::ServerFlags server) {
 
 // --- the parts -----------------------------------------------------------------------------------
 
-ReplicaParts::ReplicaParts(sockets::Server& server, const ReplicaProgram& its_program,
+ReplicaParts::ReplicaParts(Server& server, const ReplicaProgram& its_program,
                            const ReplicaFlags& its_flags)
     : shared(server),
       program(with_roles(its_program)),
@@ -226,7 +226,7 @@ void ReplicaParts::add_credential_files(host::CredentialFiles& files) {
 }
 
 Result<Service*> ReplicaParts::open_service() {
-  rpc = std::make_unique<RpcServer>(rpc_options(), dispatcher, notice());
+  rpc = std::make_unique<rpc::RpcServer>(rpc_options(), dispatcher, notice());
   if (Result<> ports = check_ports(flags.server, *rpc); !ports) {
     return ports.error();
   }
@@ -552,8 +552,8 @@ host::ReplicaHost::Options ReplicaParts::host_options(Random& chance) {
       .anchors_directory = false};
 }
 
-RpcServer::Options ReplicaParts::rpc_options() const {
-  RpcServer::Options options;
+rpc::RpcServer::Options ReplicaParts::rpc_options() const {
+  rpc::RpcServer::Options options;
   options.listen = flags.server.rpc;
   options.connections_max = flags.connections_max;
   options.peer_connections_max = 64;
@@ -574,13 +574,13 @@ std::vector<NodeId> ReplicaParts::peers_now() const {
   return peers;
 }
 
-sockets::FrontDoorOptions ReplicaParts::door_options() {
-  sockets::FrontDoorOptions options;
+FrontDoorOptions ReplicaParts::door_options() {
+  FrontDoorOptions options;
   options.connections_max = flags.connections_max;
   options.drain_timeout = flags.drain_timeout;
   options.sweeps.overdue_now = [this] {
-    return sockets::ExpirySweeper::overdue_at(flags.server.node, replica->members(),
-                                              program.phase != host::Phase::two_phase);
+    return ExpirySweeper::overdue_at(flags.server.node, replica->members(),
+                                     program.phase != host::Phase::two_phase);
   };
   if (program.reads_are_recorded()) {
     options.sweeps.is_watched = [this] { return replica->feed()->has_readers(); };
@@ -597,7 +597,7 @@ sockets::FrontDoorOptions ReplicaParts::door_options() {
                        << 12;
   options.more_figures = [this](std::vector<host::Metric>& metrics) {
     append_replica_metrics(*replica, program.gauges, *transport, peers_now(), metrics);
-    append_metrics(dispatcher, *rpc, metrics);
+    rpc::append_metrics(dispatcher, *rpc, metrics);
     append_store_metrics(shared.door().is_store_full(), clock.skew(), metrics);
     metrics.push_back(
         {.kind = host::Metric::Kind::gauge,
@@ -613,23 +613,22 @@ sockets::FrontDoorOptions ReplicaParts::door_options() {
 }
 
 void ReplicaParts::serve_methods() {
-  serve_service(dispatcher, *replica);
-  open_watches = std::make_unique<OpenWatches>(*replica);
-  serve_watches(dispatcher, *open_watches);
+  rpc::serve_service(dispatcher, *replica);
+  open_watches = std::make_unique<rpc::OpenWatches>(*replica);
+  rpc::serve_watches(dispatcher, *open_watches);
   serve_admin_methods(*this);
-  serve_server_methods(dispatcher, [this] { return shared.door().healthy(); });
+  rpc::serve_server_methods(dispatcher, [this] { return shared.door().healthy(); });
   access.attach(dispatcher);
 }
 
 // --- the server ----------------------------------------------------------------------------------
 
-sockets::Server::Options server_options_of(const ReplicaProgram& program,
-                                           const ReplicaFlags& flags) {
+Server::Options server_options_of(const ReplicaProgram& program, const ReplicaFlags& flags) {
   return {.flags = flags.server,
           .log_context = fmt::format("phase={} node={}", static_cast<int>(program.phase),
                                      flags.server.node.value),
           .make_parts =
-              [program, flags](sockets::Server& server) {
+              [program, flags](Server& server) {
                 return std::make_unique<ReplicaParts>(server, program, flags);
               },
           .on_warning = flags.on_advice};
@@ -642,7 +641,7 @@ host::ReplicaHost& ReplicaServer::host() {
   return *static_cast<ReplicaParts&>(parts()).replica;
 }
 
-void ReplicaServer::await_changes(const WatchRequest& request, OpenWatches::Done done) {
+void ReplicaServer::await_changes(const WatchRequest& request, rpc::OpenWatches::Done done) {
   static_cast<ReplicaParts&>(parts()).open_watches->start(request, std::move(done));
 }
 
@@ -650,4 +649,4 @@ bool ReplicaServer::connected(NodeId peer) const {
   return static_cast<ReplicaParts&>(parts()).transport->connected(peer);
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -25,14 +25,14 @@
 #include "server/replica/replica_program.h"
 #include "server/server.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Carries out --found (founding.h) for the node, peers and directory in these flags.
 Result<> found_replica(host::ServerFlags server);
 
 /// A replica's server inside another program. Its start fails, for example, if a port or the data
 /// directory is in use, the journal is damaged, or the directory belongs to another replica.
-class ReplicaServer : public sockets::Server {
+class ReplicaServer : public Server {
  public:
   ReplicaServer(const ReplicaProgram& program, const ReplicaFlags& flags);
 
@@ -46,4 +46,4 @@ class ReplicaServer : public sockets::Server {
 /// Returns the exit status.
 int run_replica_server(const ReplicaProgram& program, int argc, char** argv);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

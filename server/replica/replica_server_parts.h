@@ -26,22 +26,20 @@
 #include "server/replica/replica_server.h"
 #include "server/replica/second_cluster.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// The founders of the cluster (its first members), as the flags name them.
 std::vector<NodeId> founders_of(const host::ServerFlags& server);
 
-sockets::Server::Options server_options_of(const ReplicaProgram& program,
-                                           const ReplicaFlags& flags);
+Server::Options server_options_of(const ReplicaProgram& program, const ReplicaFlags& flags);
 
 /// The fields are created in the order of their declaration, and destroyed in reverse.
-struct ReplicaParts final : sockets::Server::Parts {
-  ReplicaParts(sockets::Server& server, const ReplicaProgram& its_program,
-               const ReplicaFlags& its_flags);
+struct ReplicaParts final : Server::Parts {
+  ReplicaParts(Server& server, const ReplicaProgram& its_program, const ReplicaFlags& its_flags);
 
   void add_credential_files(host::CredentialFiles& files) override;
   Result<Service*> open_service() override;
-  sockets::FrontDoorOptions door_options() override;
+  FrontDoorOptions door_options() override;
   Result<> start() override;
   void on_started() override;
   void on_start_failed(const Error& error) override;
@@ -71,16 +69,16 @@ struct ReplicaParts final : sockets::Server::Parts {
   }
   host::ReplicaHost::Options host_options(Random& chance);
   std::vector<NodeId> peers_now() const;
-  RpcServer::Options rpc_options() const;
+  rpc::RpcServer::Options rpc_options() const;
   PeerNotice notice() {
     return [this](Level level, std::string_view fields) { access.write(level, fields); };
   }
   void log_event(const wire::LogFields& fields) { access.write(Level::info, fields.text()); }
 
-  sockets::Server& shared;
+  Server& shared;
   const ReplicaProgram program;
   const ReplicaFlags flags;
-  AccessLog access{shared.log()};
+  rpc::AccessLog access{shared.log()};
   host::SystemDisk disk;
   host::SharedCappedDisk capped_disk{disk, flags.server.data, flags.disk_max.value};
   std::vector<NodeId> founders;  // for a replica that joins: the nodes to contact
@@ -100,13 +98,13 @@ struct ReplicaParts final : sockets::Server::Parts {
   /// The problem that keeps this replica from writing, which its polls report to the peers.
   std::atomic<PeerTrouble> trouble{PeerTrouble::other};
   DiskUsage disk_usage;
-  Dispatcher dispatcher;
+  rpc::Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;
   std::unique_ptr<PeerWatch> watch;
   std::unique_ptr<host::ReplicaHost> replica;
-  std::unique_ptr<OpenWatches> open_watches;
+  std::unique_ptr<rpc::OpenWatches> open_watches;
   std::unique_ptr<HealthWatch> health;
-  std::unique_ptr<RpcServer> rpc;
+  std::unique_ptr<rpc::RpcServer> rpc;
   Instant stop_deadline;  // for the door, the replica and the RPC port together
 };
 
@@ -114,4 +112,4 @@ struct ReplicaParts final : sockets::Server::Parts {
 /// status. The replica must be open.
 void serve_admin_methods(ReplicaParts& parts);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -10,7 +10,7 @@
 #include "common/os/flags.h"
 #include "common/os/sockets/address.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 constexpr const char* addresses_file = "addresses";  // NODE DISK HOST:PORT, for each node
@@ -111,4 +111,4 @@ std::string SecondClusterGuard::why() const {
       self_.value, directory_, second_cluster_file);
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

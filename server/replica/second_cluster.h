@@ -20,7 +20,7 @@
 #include "common/os/disk/disk.h"
 #include "common/replica/members/disk_identity.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// This file exists in the data directory of a replica that the guard has stopped.
 inline constexpr const char* second_cluster_file = "second_cluster";
@@ -72,4 +72,4 @@ class SecondClusterGuard {
   bool changed_ QUINTET_GUARDED_BY(mutex_) = false;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

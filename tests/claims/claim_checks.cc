@@ -145,7 +145,7 @@ Broken SceneCheck::check_title() const {
   if (asked == nullptr || scene_.title.starts_with("BATCH") || scene_.title.starts_with("SCAN")) {
     return nullptr;
   }
-  const sim::Operation& operation = asked->operation;
+  const checker::Operation& operation = asked->operation;
   const std::string head = in_upper_case(name_of(operation.verb)) + " " + operation.key;
   const bool has_value = operation.verb == Verb::put || operation.verb == Verb::compare_and_set;
   return unless(scene_.title.starts_with(head) &&
@@ -302,7 +302,7 @@ Broken SceneCheck::check_answer(const Claim& claim) const {
   if (asked == nullptr || scene_.title.starts_with("BATCH")) {
     return nullptr;
   }
-  const sim::Operation& operation = asked->operation;
+  const checker::Operation& operation = asked->operation;
   if (claim.fact == Fact::gives_up) {
     return unless(operation.result == Status::unknown, "who_gives_up_has_no_answer");
   }

@@ -38,7 +38,7 @@ Line line_of(std::string_view text) {
 }
 
 /// Whether the text is about this operation. A text without a value fits all values.
-bool names(std::string_view text, const sim::Operation& operation) {
+bool names(std::string_view text, const checker::Operation& operation) {
   const std::string head = in_capitals(std::string{name_of(operation.verb)}) + " " + operation.key;
   const std::string_view title = text.substr(0, text.find_first_of(",:"));
   const bool has_value = operation.verb == Verb::put || operation.verb == Verb::compare_and_set;
@@ -186,7 +186,7 @@ std::optional<Untruth> find_missing_line(const std::vector<Line>& lines, const T
     }
   }
   for (const Call& call : truth.history) {
-    const sim::Operation& operation = call.operation;
+    const checker::Operation& operation = call.operation;
     if (operation.verb != Verb::put || operation.result != Status::ok) {
       continue;
     }

@@ -78,7 +78,7 @@ using RecordOfNode = std::tuple<std::uint32_t, Record, LogPosition>;
 
 /// An operation as its client has seen it.
 struct Call {
-  sim::Operation operation;
+  checker::Operation operation;
   logs::Interval when;  // it ends at INT64_MAX if its outcome is unknown
 };
 

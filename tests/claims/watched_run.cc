@@ -34,8 +34,8 @@ class Watcher final : public sim::OperatedProtocol, public sim::NoteSink {
 
   /// The IDs of client 7 begin with "c7." or "c7-".
   void take_history() {
-    for (const sim::Operation& operation : simulator_->history()) {
-      const auto time_of = [](sim::HistoryTime at) {
+    for (const checker::Operation& operation : simulator_->history()) {
+      const auto time_of = [](checker::HistoryTime at) {
         return logged_time(std::chrono::time_point_cast<Duration>(at));
       };
       const Micros at = time_of(operation.call);

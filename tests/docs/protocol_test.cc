@@ -150,7 +150,7 @@ class MapService final : public Service {
 
 struct World {
   MapService store;
-  sockets::Deduplicator once{store};
+  Deduplicator once{store};
 
   Reply execute(const Command& command) {
     std::optional<Reply> told;
@@ -433,7 +433,7 @@ BOOST_AUTO_TEST_CASE(the_limits_the_protocol_page_names_are_those_of_the_code) {
   BOOST_TEST(says("1 to 64 of A-Z a-z 0-9 _ -"));
   static_assert(wire::datagram_bytes_max == 65'507 && wire::legacy_text_bytes_max == 65'535);
   BOOST_TEST(says("A datagram carries at most 65,507 bytes"));
-  constexpr sockets::Deduplicator::Options options;
+  constexpr Deduplicator::Options options;
   static_assert(options.entries_max == 1'048'576);
   BOOST_TEST(says("up to 1,048,576 writes"));
 }

@@ -41,12 +41,12 @@ BOOST_AUTO_TEST_CASE(the_manual_names_every_command_and_no_other) {
   const std::set<std::string> named = commands_in_the_manual();
   BOOST_TEST(named.size() > 60U);
   for (const std::string& name : named) {
-    WorldStore store{false};
-    const Server server;
-    const std::string answer = RespTalk{store, server}.ask(name + "\r\n");
+    dialects::WorldStore store{false};
+    const dialects::Server server;
+    const std::string answer = dialects::RespTalk{store, server}.ask(name + "\r\n");
     BOOST_TEST(!answer.contains("unknown command"), name);
   }
-  for (const CommandInfo& command : all_commands()) {
+  for (const CommandInfo& command : dialects::all_commands()) {
     std::string name{command.name.substr(0, command.name.find('|'))};
     std::ranges::transform(name, name.begin(), [](char letter) {
       return static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));

@@ -31,10 +31,10 @@ class Fuzzed {
 
  private:
   const bool redis_;
-  Server server_;
-  WorldStore store_;
-  RespTalk resp_{store_, server_};
-  Talk<MemcacheConversation> memcache_{store_, server_};
+  dialects::Server server_;
+  dialects::WorldStore store_;
+  dialects::RespTalk resp_{store_, server_};
+  dialects::Talk<dialects::MemcacheConversation> memcache_{store_, server_};
 };
 
 /// KEYS and SCAN promise no order. Ours depends on how the writes were grouped.

@@ -19,9 +19,9 @@ Reply reply_to(const Command& command) {
   return {.status = status, .value = status == Status::ok ? command.key : "", .why = {}};
 }
 
-struct Prompt final : LineOwner {
-  LineConversation session;
-  LineConversation::Scratch scratch;
+struct Prompt final : dialects::LineOwner {
+  dialects::LineConversation session;
+  dialects::LineConversation::Scratch scratch;
   Bytes out;
 
   bool may_continue() override { return true; }
@@ -31,12 +31,12 @@ struct Prompt final : LineOwner {
   void malformed(std::size_t) override {}
 };
 
-struct Late final : LineOwner {
+struct Late final : dialects::LineOwner {
   explicit Late(std::uint64_t seed) : random(seed) {}
 
   Random random;
-  LineConversation session;
-  LineConversation::Scratch scratch;
+  dialects::LineConversation session;
+  dialects::LineConversation::Scratch scratch;
   Bytes out;
   struct Owed {
     Reply reply;
@@ -52,8 +52,10 @@ struct Late final : LineOwner {
       owed.emplace(number, Owed{reply_to(command), command.verb == Verb::get});
     }
   }
-  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Position position) {
-    owed.emplace(number, Owed{reply_to(command), position != AnswerQueue::Position::front});
+  void submit_again(std::uint64_t number, const Command& command,
+                    dialects::AnswerQueue::Position position) {
+    owed.emplace(number,
+                 Owed{reply_to(command), position != dialects::AnswerQueue::Position::front});
   }
   void malformed(std::size_t) override {}
 
@@ -77,8 +79,9 @@ struct Late final : LineOwner {
 
   /// Until the session needs more input, or has ended.
   void feed(ByteView bytes) {
-    LineConversation::State state = session.feed(bytes, Instant{}, scratch, out, *this);
-    while (state == LineConversation::State::paused || state == LineConversation::State::full) {
+    dialects::LineConversation::State state = session.feed(bytes, Instant{}, scratch, out, *this);
+    while (state == dialects::LineConversation::State::paused ||
+           state == dialects::LineConversation::State::full) {
       answer_one();
       state = session.feed({}, Instant{}, scratch, out, *this);
     }
@@ -86,25 +89,25 @@ struct Late final : LineOwner {
 };
 
 /// With a store that can be used directly, or not.
-struct Shop final : LineOwner {
+struct Shop final : dialects::LineOwner {
   explicit Shop(std::uint64_t seed) : random(seed) {}
 
   Random random;
   Store store;
   bool near = false;
   std::size_t let_through = 0;
-  LineConversation session;
-  LineConversation::Scratch scratch;
+  dialects::LineConversation session;
+  dialects::LineConversation::Scratch scratch;
   Bytes out;
 
   Store* near_store() override { return near ? &store : nullptr; }
-  LookAhead::Shortcut shortcut() override {
+  dialects::LookAhead::Shortcut shortcut() override {
     let_through = 1 + random.below(5);
     return {.open = near && !random.chance(0.2),
             .requests_more = let_through - 1,
             .answer_bytes = out.size() + random.below(100)};
   }
-  void served(const LookAhead::Served& served) override {
+  void served(const dialects::LookAhead::Served& served) override {
     check(served.gets + served.puts <= let_through);
   }
   bool may_continue() override { return true; }
@@ -120,7 +123,8 @@ struct Shop final : LineOwner {
       session.feed(chunk, Instant{}, scratch, out, *this);
     }
     session.end_input();
-    check(session.feed({}, Instant{}, scratch, out, *this) == LineConversation::State::finished);
+    check(session.feed({}, Instant{}, scratch, out, *this) ==
+          dialects::LineConversation::State::finished);
   }
 };
 
@@ -139,7 +143,7 @@ void run(ByteView stream, std::uint64_t seed) {
   prompt.session.feed(stream, Instant{}, prompt.scratch, prompt.out, prompt);
   prompt.session.end_input();
   check(prompt.session.feed({}, Instant{}, prompt.scratch, prompt.out, prompt) ==
-        LineConversation::State::finished);
+        dialects::LineConversation::State::finished);
   check(prompt.session.queue().empty() && prompt.session.held_bytes() == 0U);
 
   Late late{seed};

@@ -27,8 +27,8 @@ using namespace std::chrono_literals;
 
 constexpr int small_buffer_bytes = 4096;
 
-FrontDoorOptions on_all_ports(FrontDoorOptions options = {}) {
-  options = on_free_ports(options);
+server::FrontDoorOptions on_all_ports(server::FrontDoorOptions options = {}) {
+  options = server::on_free_ports(options);
   options.resp = options.memcache = options.http = options.tcp;
   return options;
 }
@@ -62,12 +62,12 @@ class LongValueService final : public Service {
   }
   bool healthy() const override { return true; }
 
-  PatientService writes;
+  server::PatientService writes;
 };
 
 /// Stops a door on another thread. It has begun to drain when the constructor returns.
 struct Stopping {
-  explicit Stopping(DoorWorld& world) {
+  explicit Stopping(server::DoorWorld& world) {
     TcpTalk witness{world.door->tcp()};
     need(witness.ask("\r\n\r\n").starts_with("ERROR"));
     done = std::async(std::launch::async, [&world] { world.door->stop(); });
@@ -77,7 +77,7 @@ struct Stopping {
 };
 
 /// Asks for an answer that the server's kernel takes whole, but the client's does not.
-std::string ask_for_much(const DoorWorld& world, TcpTalk& client) {
+std::string ask_for_much(const server::DoorWorld& world, TcpTalk& client) {
   const std::string value(40'000, 'v');
   client.send("PUT k " + value + "\nGET k\n");
   BOOST_REQUIRE(eventually([&] { return world.metric("requests_total") >= 2; }));
@@ -98,7 +98,7 @@ std::string receive_while_sending(TcpTalk& client, std::string_view more) {
 
 BOOST_AUTO_TEST_CASE(a_reset_behind_a_request_without_an_answer_frees_the_place) {
   BlockingService service;
-  DoorWorld world{&service, on_all_ports()};
+  server::DoorWorld world{&service, on_all_ports()};
   TcpTalk other{world.door->tcp()};
   TcpTalk memcache{world.door->memcache()};
   TcpTalk redis{world.door->resp()};
@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(a_reset_behind_a_request_without_an_answer_frees_the_place)
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_sends_on_during_a_stop_gets_every_answer) {
-  DoorWorld world{FrontDoorOptions{.drain_timeout = 1h}};
+  server::DoorWorld world{server::FrontDoorOptions{.drain_timeout = 1h}};
   TcpTalk client{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, client);
   const Stopping stopping{world};
@@ -122,7 +122,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_sends_on_during_a_stop_gets_every_answer) {
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_sends_on_after_exit_has_the_time_of_a_slow_reader) {
-  DoorWorld world{FrontDoorOptions{.farewell_timeout = 5ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.farewell_timeout = 5ms}};
   TcpTalk client{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, client);
   client.send("EXIT\n");
@@ -135,8 +135,8 @@ BOOST_AUTO_TEST_CASE(a_client_that_sends_on_after_exit_has_the_time_of_a_slow_re
 }
 
 BOOST_AUTO_TEST_CASE(a_timeout_keeps_the_answers_that_are_on_their_way) {
-  PatientService service;
-  DoorWorld world{&service, FrontDoorOptions{.request_timeout = 20ms}};
+  server::PatientService service;
+  server::DoorWorld world{&service, server::FrontDoorOptions{.request_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\nGET hal");
   BOOST_REQUIRE(eventually([&] { return world.metric("timeouts_total") == 1; }));
@@ -145,8 +145,8 @@ BOOST_AUTO_TEST_CASE(a_timeout_keeps_the_answers_that_are_on_their_way) {
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_executes_no_datagram_that_comes_later) {
-  PatientService service;
-  DoorWorld world{&service, on_all_ports({.drain_timeout = 1h})};
+  server::PatientService service;
+  server::DoorWorld world{&service, on_all_ports({.drain_timeout = 1h})};
   TcpTalk client{world.door->tcp()};
   UdpTalk line{world.door->udp()};
   UdpTalk memcache{world.door->memcache()};
@@ -164,12 +164,12 @@ BOOST_AUTO_TEST_CASE(a_stop_executes_no_datagram_that_comes_later) {
 }
 
 BOOST_AUTO_TEST_CASE(late_in_a_stop_only_the_requests_that_have_begun_are_answered) {
-  PatientService service;
-  LogFile file{Level::info};
-  LoopContext context{must(EventLoop::open()), service, file.log(), {}};
+  server::PatientService service;
+  server::LogFile file{Level::info};
+  LoopContext context{must(host::EventLoop::open()), service, file.log(), {}};
   Occupancy occupancy{1};
   TcpShare share{context, {}, occupancy};
-  Descriptor listening = must(listen_tcp({}));
+  host::Descriptor listening = must(host::listen_tcp({}));
   TcpTalk client{host::address_of(listening.number())};
   const TcpServer listener{context, std::move(listening), {{&share}}, occupancy};
   const std::jthread thread{[&context] { context.loop->run(); }};
@@ -187,8 +187,9 @@ BOOST_AUTO_TEST_CASE(late_in_a_stop_only_the_requests_that_have_begun_are_answer
 BOOST_AUTO_TEST_CASE(a_stop_stays_only_a_little_ahead_of_a_slow_reader) {
   constexpr std::size_t answer_bytes = LongValueService::value_bytes + 7;
   LongValueService service;
-  DoorWorld world{&service, FrontDoorOptions{.tcp_limits = {.output_bytes_max = answer_bytes},
-                                             .drain_timeout = 1h}};
+  server::DoorWorld world{&service,
+                          server::FrontDoorOptions{.tcp_limits = {.output_bytes_max = answer_bytes},
+                                                   .drain_timeout = 1h}};
   TcpTalk client{world.door->tcp(), small_buffer_bytes};
   std::string requests = "PUT a 1\n";
   for (int i = 0; i < 30; ++i) {
@@ -204,11 +205,11 @@ BOOST_AUTO_TEST_CASE(a_stop_stays_only_a_little_ahead_of_a_slow_reader) {
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_waits_until_a_page_has_arrived) {
-  FrontDoorOptions options = on_all_ports({.drain_timeout = 1h});
-  options.more_figures = [](std::vector<Metric>& metrics) {
-    metrics.resize(2000, {Metric::Kind::gauge, "items", "Keys in the store", {}, 7});
+  server::FrontDoorOptions options = on_all_ports({.drain_timeout = 1h});
+  options.more_figures = [](std::vector<host::Metric>& metrics) {
+    metrics.resize(2000, {host::Metric::Kind::gauge, "items", "Keys in the store", {}, 7});
   };
-  DoorWorld world{options};
+  server::DoorWorld world{options};
   TcpTalk client{world.door->http(), small_buffer_bytes};
   BOOST_TEST(client.ask("GET /metrics HTTP/1.1\r\n\r\n") == "HTTP/1.1 200 OK\r\n");
   const Stopping stopping{world};
@@ -218,8 +219,8 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_until_a_page_has_arrived) {
 }
 
 BOOST_AUTO_TEST_CASE(a_vanished_client_with_answers_owed_loses_its_place_and_a_paused_one_stays) {
-  DoorWorld world{FrontDoorOptions{.tcp_limits = {.silence_max = 600ms, .check_interval = 5ms},
-                                   .progress_timeout = 0ms}};
+  server::DoorWorld world{server::FrontDoorOptions{
+      .tcp_limits = {.silence_max = 600ms, .check_interval = 5ms}, .progress_timeout = 0ms}};
   TcpTalk paused{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, paused);
   TcpTalk gone{world.door->tcp()};
@@ -234,10 +235,10 @@ BOOST_AUTO_TEST_CASE(a_vanished_client_with_answers_owed_loses_its_place_and_a_p
 }
 
 BOOST_AUTO_TEST_CASE(a_silent_client_is_probed_after_a_minute) {
-  const Descriptor listening = must(listen_tcp({}));
+  const host::Descriptor listening = must(host::listen_tcp({}));
   const TcpTalk client{host::address_of(listening.number())};
   need(wait_until(listening.number(), POLLIN));
-  const Descriptor accepted{::accept(listening.number(), nullptr, nullptr)};
+  const host::Descriptor accepted{::accept(listening.number(), nullptr, nullptr)};
   const auto option = [&accepted](int level, int name) {
     int value = 0;
     socklen_t size = sizeof value;

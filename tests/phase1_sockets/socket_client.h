@@ -133,7 +133,7 @@ class TcpTalk {
     return true;
   }
 
-  Descriptor socket_;
+  host::Descriptor socket_;
 };
 
 class UdpTalk {
@@ -164,7 +164,7 @@ class UdpTalk {
   }
 
  private:
-  Descriptor socket_;
+  host::Descriptor socket_;
 };
 
 }  // namespace kv::sockets

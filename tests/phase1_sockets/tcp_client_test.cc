@@ -230,9 +230,9 @@ BOOST_AUTO_TEST_CASE(a_server_that_accepts_nobody_is_given_up_in_time) {
   const int listener = bound_socket(SOCK_STREAM);
   BOOST_REQUIRE(listen(listener, 0) == 0);
   const host::SocketAddress address = host::address_of(listener);
-  std::vector<Descriptor> queue;  // until the kernel accepts no more
+  std::vector<host::Descriptor> queue;  // until the kernel accepts no more
   while (queue.size() < 4) {
-    queue.push_back(must(begin_connect(address, SOCK_STREAM)));
+    queue.push_back(must(client::begin_connect(address, SOCK_STREAM)));
   }
   Client client{{address}};
   const CallResult result = client.call(Verb::put, 1, soon_over);

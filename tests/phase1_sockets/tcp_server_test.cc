@@ -35,14 +35,14 @@ std::string frame(std::string_view text) {
   return bytes;
 }
 
-bool is_served(const DoorWorld& world) {
+bool is_served(const server::DoorWorld& world) {
   return TcpTalk{world.door->tcp()}.ask("PING\n") == "OK\n";
 }
 
 /// Lets time pass, measured by a door of its own: the tested one must not end idle clients.
 struct Pause {
   void take() const { TcpTalk{world.door->tcp()}.receive_until_closed(); }
-  DoorWorld world{FrontDoorOptions{.idle_timeout = 20ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.idle_timeout = 20ms}};
 };
 
 /// Sets the soft limit of descriptors, and restores it at the end.
@@ -58,7 +58,7 @@ class DescriptorLimit {
   void set_to_max() { set(before_.rlim_max); }
   /// No more descriptors than are open now.
   void set_to_what_is_open() {
-    const Descriptor next{::dup(STDERR_FILENO)};  // the lowest free one
+    const host::Descriptor next{::dup(STDERR_FILENO)};  // the lowest free one
     BOOST_REQUIRE(next.open());
     set(static_cast<rlim_t>(next.number()));
   }
@@ -70,7 +70,7 @@ class DescriptorLimit {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(every_verb_is_answered) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk client{world.door->tcp()};
   client.send(
       "PUT a some value\nGET a\nget b\nCAS a x y\nPUT c 1\nCAS c 1 2\n@me.1 GET c\nDELETE c\n"
@@ -82,7 +82,7 @@ BOOST_AUTO_TEST_CASE(every_verb_is_answered) {
 }
 
 BOOST_AUTO_TEST_CASE(a_request_arrives_byte_by_byte) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk client{world.door->tcp()};
   for (const char byte : std::string_view{"PUT a 1\nGET a\n"}) {
     client.send({&byte, 1});
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(a_request_arrives_byte_by_byte) {
 }
 
 BOOST_AUTO_TEST_CASE(ten_thousand_pipelined_requests_are_answered_in_order) {
-  DoorWorld world;
+  server::DoorWorld world;
   std::string requests;
   std::string expected;
   for (int i = 0; i < 10'000; ++i) {
@@ -104,7 +104,7 @@ BOOST_AUTO_TEST_CASE(ten_thousand_pipelined_requests_are_answered_in_order) {
 }
 
 BOOST_AUTO_TEST_CASE(both_dialects_are_spoken_on_one_port) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk line{world.door->tcp()};
   TcpTalk legacy{world.door->tcp()};
   BOOST_TEST(line.ask("PUT k v\n") == "OK\n");
@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(both_dialects_are_spoken_on_one_port) {
 }
 
 BOOST_AUTO_TEST_CASE(who_presses_enter_first_is_answered_and_served) {
-  DoorWorld world;
+  server::DoorWorld world;
   for (const std::string_view line_end : {"\n", "\r\n", "\x1b[A\n", "x\n"}) {
     TcpTalk client{world.door->tcp()};
     BOOST_TEST(client.ask(line_end).starts_with("ERROR "));
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(who_presses_enter_first_is_answered_and_served) {
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_id_is_answered_alike_without_being_executed_again) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk client{world.door->tcp()};
   BOOST_TEST(client.ask("@c.1 CAS k x y\n") == "@c.1 NOT_FOUND\n");
   BOOST_TEST(client.ask("PUT k x\n") == "OK\n");
@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(a_repeated_id_is_answered_alike_without_being_executed_agai
 }
 
 BOOST_AUTO_TEST_CASE(a_megabyte_of_garbage_is_answered_with_errors_and_harms_nobody) {
-  DoorWorld world;
+  server::DoorWorld world;
   Random random{11};
   std::string garbage(1'000'000, 'x');
   for (char& byte : garbage) {
@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(a_megabyte_of_garbage_is_answered_with_errors_and_harms_nob
 }
 
 BOOST_AUTO_TEST_CASE(an_oversized_line_is_told_so_and_the_connection_closed) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk client{world.door->tcp()};
   client.send("PUT a 1\nPUT b " + std::string(wire::line_bytes_max, 'x'));
   BOOST_TEST(client.receive_until_closed() == "OK\nERROR the line is too long\n");
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(an_oversized_line_is_told_so_and_the_connection_closed) {
 }
 
 BOOST_AUTO_TEST_CASE(the_largest_value_comes_back_whole) {
-  DoorWorld world;
+  server::DoorWorld world;
   const std::string value(value_bytes_max, 'v');
   TcpTalk client{world.door->tcp()};
   const std::string expected = "OK\nVALUE " + value + "\n";
@@ -168,7 +168,7 @@ BOOST_AUTO_TEST_CASE(the_largest_value_comes_back_whole) {
 }
 
 BOOST_AUTO_TEST_CASE(exit_closes_after_the_answers_before_it) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk client{world.door->tcp()};
   client.send("PUT a 1\nEXIT\nPUT a 2\n");
   BOOST_TEST(client.receive_until_closed() == "OK\n");
@@ -176,8 +176,8 @@ BOOST_AUTO_TEST_CASE(exit_closes_after_the_answers_before_it) {
 }
 
 BOOST_AUTO_TEST_CASE(a_half_closed_client_gets_all_its_answers) {
-  PatientService service;
-  DoorWorld world{&service};
+  server::PatientService service;
+  server::DoorWorld world{&service};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\nGET b\nPUT c");
   client.half_close();
@@ -189,8 +189,8 @@ BOOST_AUTO_TEST_CASE(a_half_closed_client_gets_all_its_answers) {
 }
 
 BOOST_AUTO_TEST_CASE(late_answers_from_another_thread_leave_in_order) {
-  PatientService service;
-  DoorWorld world{&service};
+  server::PatientService service;
+  server::DoorWorld world{&service};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\nGET b\nGET c\n");
   service.wait_for(3);
@@ -201,28 +201,29 @@ BOOST_AUTO_TEST_CASE(late_answers_from_another_thread_leave_in_order) {
 }
 
 BOOST_AUTO_TEST_CASE(no_more_than_the_limit_of_one_connections_requests_wait_at_once) {
-  PatientService service;
-  DoorWorld world{&service};
+  server::PatientService service;
+  server::DoorWorld world{&service};
   TcpTalk client{world.door->tcp()};
   std::string requests;
-  for (std::size_t i = 0; i < AnswerQueue::in_flight_max + 1; ++i) {
+  for (std::size_t i = 0; i < dialects::AnswerQueue::in_flight_max + 1; ++i) {
     requests += "PUT a 1\n";
   }
   client.send(requests);
-  service.wait_for(AnswerQueue::in_flight_max);
-  BOOST_TEST(service.count() == AnswerQueue::in_flight_max);
+  service.wait_for(dialects::AnswerQueue::in_flight_max);
+  BOOST_TEST(service.count() == dialects::AnswerQueue::in_flight_max);
   service.answer(0);
-  service.wait_for(AnswerQueue::in_flight_max + 1);
-  for (std::size_t index = 1; index <= AnswerQueue::in_flight_max; ++index) {
+  service.wait_for(dialects::AnswerQueue::in_flight_max + 1);
+  for (std::size_t index = 1; index <= dialects::AnswerQueue::in_flight_max; ++index) {
     service.answer(index);
   }
   client.half_close();
-  BOOST_TEST(client.receive_until_closed().size() == 3 * (AnswerQueue::in_flight_max + 1));
+  BOOST_TEST(client.receive_until_closed().size() ==
+             3 * (dialects::AnswerQueue::in_flight_max + 1));
 }
 
 BOOST_AUTO_TEST_CASE(an_answer_for_a_client_that_has_gone_is_dropped) {
-  PatientService service;
-  DoorWorld world{&service};
+  server::PatientService service;
+  server::DoorWorld world{&service};
   {
     TcpTalk client{world.door->tcp()};
     client.send("GET a\nGET b\n");
@@ -240,7 +241,7 @@ BOOST_AUTO_TEST_CASE(an_answer_for_a_client_that_has_gone_is_dropped) {
 // --- deadlines and limits ------------------------------------------------------------------------
 
 BOOST_AUTO_TEST_CASE(a_half_sent_request_is_ended_by_its_deadline) {
-  DoorWorld world{FrontDoorOptions{.request_timeout = 20ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.request_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   client.send("GET a\nPUT b 1");
   BOOST_TEST(client.receive_until_closed() == "NOT_FOUND\n");
@@ -248,7 +249,7 @@ BOOST_AUTO_TEST_CASE(a_half_sent_request_is_ended_by_its_deadline) {
 }
 
 BOOST_AUTO_TEST_CASE(a_request_that_keeps_coming_slowly_is_served) {
-  DoorWorld world{FrontDoorOptions{.request_timeout = 500ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.request_timeout = 500ms}};
   const Pause pause;
   TcpTalk client{world.door->tcp()};
   client.send("PUT a ");
@@ -261,7 +262,7 @@ BOOST_AUTO_TEST_CASE(a_request_that_keeps_coming_slowly_is_served) {
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_reads_slowly_but_steadily_is_not_ended) {
-  DoorWorld world{FrontDoorOptions{.progress_timeout = 500ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.progress_timeout = 500ms}};
   const Pause pause;
   TcpTalk client{world.door->tcp(), 4096};
   client.send("PUT k " + std::string(1'000'000, 'v') +
@@ -289,7 +290,7 @@ class HeldUpService final : public Service {
 
 BOOST_AUTO_TEST_CASE(a_connection_that_is_reset_behind_half_a_request_gives_up_its_place) {
   HeldUpService service;
-  DoorWorld world{&service, FrontDoorOptions{.request_timeout = 0ms}};
+  server::DoorWorld world{&service, server::FrontDoorOptions{.request_timeout = 0ms}};
   TcpTalk other{world.door->tcp()};
   {
     TcpTalk client{world.door->tcp()};
@@ -305,7 +306,7 @@ BOOST_AUTO_TEST_CASE(a_connection_that_is_reset_behind_half_a_request_gives_up_i
 }
 
 BOOST_AUTO_TEST_CASE(a_client_between_requests_is_not_ended_by_the_deadline_of_requests) {
-  DoorWorld world{FrontDoorOptions{.request_timeout = 20ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.request_timeout = 20ms}};
   TcpTalk quiet{world.door->tcp()};
   BOOST_TEST(quiet.ask("PING\n") == "OK\n");
   TcpTalk other{world.door->tcp()};
@@ -315,17 +316,17 @@ BOOST_AUTO_TEST_CASE(a_client_between_requests_is_not_ended_by_the_deadline_of_r
 }
 
 BOOST_AUTO_TEST_CASE(an_idle_client_is_ended_if_that_is_wanted) {
-  DoorWorld world{FrontDoorOptions{.idle_timeout = 20ms}};
+  server::DoorWorld world{server::FrontDoorOptions{.idle_timeout = 20ms}};
   TcpTalk client{world.door->tcp()};
   BOOST_TEST(client.receive_until_closed().empty());
   BOOST_TEST(world.metric("timeouts_total", "wait=\"idle\"") == 1);
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_waits_for_us_is_not_idle) {
-  PatientService service;
-  LogFile file{Level::info};
-  const std::unique_ptr<FrontDoor> door =
-      must(FrontDoor::open(service, file.log(), on_free_ports({.idle_timeout = 20ms})));
+  server::PatientService service;
+  server::LogFile file{Level::info};
+  const std::unique_ptr<server::FrontDoor> door = must(
+      server::FrontDoor::open(service, file.log(), server::on_free_ports({.idle_timeout = 20ms})));
   TcpTalk client{door->tcp()};
   client.send("GET a\n");
   door->start();  // only now, or the client could be idle before its request
@@ -339,8 +340,8 @@ BOOST_AUTO_TEST_CASE(a_client_that_waits_for_us_is_not_idle) {
 BOOST_AUTO_TEST_CASE(a_client_that_never_reads_stays_within_the_limit_and_is_ended) {
   constexpr std::size_t value_bytes = 100'000;
   constexpr std::size_t output_bytes_max = 200'000;
-  DoorWorld world{FrontDoorOptions{.tcp_limits = {.output_bytes_max = output_bytes_max},
-                                   .progress_timeout = 200ms}};
+  server::DoorWorld world{server::FrontDoorOptions{
+      .tcp_limits = {.output_bytes_max = output_bytes_max}, .progress_timeout = 200ms}};
   const std::string put = "PUT k " + std::string(value_bytes, 'v') + "\n";
   BOOST_TEST(TcpTalk{world.door->tcp()}.ask(put) == "OK\n");
 
@@ -415,11 +416,12 @@ BOOST_AUTO_TEST_CASE(late_answers_for_a_client_that_never_reads_stay_within_the_
   constexpr std::size_t value_bytes = 100'000;
   constexpr std::size_t output_bytes_max = 200'000;
   LateService service{value_bytes};
-  DoorWorld world{&service, FrontDoorOptions{.tcp_limits = {.output_bytes_max = output_bytes_max},
-                                             .progress_timeout = 200ms}};
+  server::DoorWorld world{
+      &service, server::FrontDoorOptions{.tcp_limits = {.output_bytes_max = output_bytes_max},
+                                         .progress_timeout = 200ms}};
   TcpTalk client{world.door->tcp(), 4096};
   std::string requests;
-  for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {  // answers of 26 MB
+  for (std::size_t i = 0; i < dialects::AnswerQueue::in_flight_max; ++i) {  // answers of 26 MB
     requests += "GET k\n";
   }
   client.send(requests);
@@ -435,7 +437,8 @@ BOOST_AUTO_TEST_CASE(late_answers_for_a_client_that_never_reads_stay_within_the_
 
 BOOST_AUTO_TEST_CASE(a_client_that_reads_late_gets_every_late_answer_in_its_order) {
   LateService service{20'000};
-  DoorWorld world{&service, FrontDoorOptions{.tcp_limits = {.output_bytes_max = 50'000}}};
+  server::DoorWorld world{&service,
+                          server::FrontDoorOptions{.tcp_limits = {.output_bytes_max = 50'000}}};
   TcpTalk client{world.door->tcp(), 4096};
   std::string requests;
   std::string expected;
@@ -456,7 +459,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_reads_late_gets_every_late_answer_in_its_orde
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_reads_late_gets_everything) {
-  DoorWorld world{FrontDoorOptions{.tcp_limits = {.output_bytes_max = 10'000}}};
+  server::DoorWorld world{server::FrontDoorOptions{.tcp_limits = {.output_bytes_max = 10'000}}};
   const std::string value(20'000, 'v');
   TcpTalk client{world.door->tcp(), 4096};
   BOOST_TEST(client.ask("PUT k " + value + "\n") == "OK\n");
@@ -472,7 +475,7 @@ BOOST_AUTO_TEST_CASE(a_client_that_reads_late_gets_everything) {
 }
 
 BOOST_AUTO_TEST_CASE(one_busy_connection_does_not_keep_the_others_waiting) {
-  DoorWorld world{FrontDoorOptions{.tcp_limits = {.requests_per_turn = 1}}};
+  server::DoorWorld world{server::FrontDoorOptions{.tcp_limits = {.requests_per_turn = 1}}};
   std::string requests;
   for (int i = 0; i < 5000; ++i) {
     requests += "PING\n";
@@ -486,7 +489,7 @@ BOOST_AUTO_TEST_CASE(one_busy_connection_does_not_keep_the_others_waiting) {
 BOOST_AUTO_TEST_CASE(of_1001_connections_at_a_limit_of_1000_one_is_told_so) {
   DescriptorLimit limit;
   limit.set_to_max();
-  DoorWorld world{nullptr, FrontDoorOptions{.connections_max = 1000}, Level::warn};
+  server::DoorWorld world{nullptr, server::FrontDoorOptions{.connections_max = 1000}, Level::warn};
   std::vector<TcpTalk> clients;
   clients.reserve(1000);
   for (int i = 0; i < 1000; ++i) {
@@ -507,7 +510,7 @@ BOOST_AUTO_TEST_CASE(of_1001_connections_at_a_limit_of_1000_one_is_told_so) {
 }
 
 BOOST_AUTO_TEST_CASE(without_descriptors_a_client_is_told_so_and_later_ones_are_served) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk refused;
   TcpTalk waiting;
   TcpTalk served;
@@ -532,7 +535,7 @@ BOOST_AUTO_TEST_CASE(without_descriptors_a_client_is_told_so_and_later_ones_are_
 // --- the log -------------------------------------------------------------------------------------
 
 BOOST_AUTO_TEST_CASE(requests_and_answers_are_logged_with_the_clients_id_and_address) {
-  DoorWorld world;
+  server::DoorWorld world;
   {
     TcpTalk client{world.door->tcp()};
     BOOST_TEST(client.ask("@c7.12 PUT a\"b hello\n") == "@c7.12 OK\n");
@@ -552,9 +555,9 @@ BOOST_AUTO_TEST_CASE(requests_and_answers_are_logged_with_the_clients_id_and_add
 }
 
 BOOST_AUTO_TEST_CASE(a_request_without_an_id_is_named_for_other_nodes_logs_where_that_is_asked) {
-  FrontDoorOptions options = on_free_ports();
+  server::FrontDoorOptions options = server::on_free_ports();
   options.names_from = 7'000'000;
-  DoorWorld world{options};
+  server::DoorWorld world{options};
   {
     TcpTalk client{world.door->tcp()};
     BOOST_TEST(client.ask("PUT k v\n") == "OK\n");
@@ -571,7 +574,7 @@ BOOST_AUTO_TEST_CASE(a_request_without_an_id_is_named_for_other_nodes_logs_where
 }
 
 BOOST_AUTO_TEST_CASE(malformed_bytes_are_counted_in_the_log_and_never_shown) {
-  DoorWorld world;
+  server::DoorWorld world;
   TcpTalk client{world.door->tcp()};
   BOOST_TEST(client.ask("secret nonsense\n").starts_with("ERROR "));
   const std::string log = world.stop_and_read_log();

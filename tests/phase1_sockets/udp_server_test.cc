@@ -14,12 +14,12 @@ namespace kv::sockets {
 namespace {
 
 /// At all addresses of the machine: `host` is 0.0.0.0 or [::].
-FrontDoorOptions everywhere(const std::string& host) {
+server::FrontDoorOptions everywhere(const std::string& host) {
   return {.udp = {.host = host, .port = 0, .off = false}, .threads = 2};
 }
 
 /// The server's port at one of its addresses.
-host::SocketAddress at(const std::string& host, const DoorWorld& world) {
+host::SocketAddress at(const std::string& host, const server::DoorWorld& world) {
   const host::Endpoint endpoint{.host = host, .port = world.door->udp().port(), .off = false};
   return must(host::resolve(endpoint, SOCK_DGRAM, host::Purpose::connect)).front();
 }
@@ -29,7 +29,7 @@ host::SocketAddress at(const std::string& host, const DoorWorld& world) {
 BOOST_AUTO_TEST_SUITE(sockets_udp)
 
 BOOST_AUTO_TEST_CASE(each_datagram_is_a_request_with_or_without_a_line_end) {
-  DoorWorld world;
+  server::DoorWorld world;
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("PUT a some value") == "OK\n");
   BOOST_TEST(client.ask("@c.2 GET a\n") == "@c.2 VALUE some value\n");
@@ -38,13 +38,13 @@ BOOST_AUTO_TEST_CASE(each_datagram_is_a_request_with_or_without_a_line_end) {
 }
 
 BOOST_AUTO_TEST_CASE(tcp_and_udp_serve_one_store) {
-  DoorWorld world;
+  server::DoorWorld world;
   BOOST_TEST(UdpTalk{world.door->udp()}.ask("PUT a 1") == "OK\n");
   BOOST_TEST(TcpTalk{world.door->tcp()}.ask("GET a\n") == "VALUE 1\n");
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_id_is_answered_alike_without_being_executed_again) {
-  DoorWorld world;
+  server::DoorWorld world;
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("@c.1 CAS k x y") == "@c.1 NOT_FOUND\n");
   BOOST_TEST(client.ask("PUT k x") == "OK\n");
@@ -54,7 +54,7 @@ BOOST_AUTO_TEST_CASE(a_repeated_id_is_answered_alike_without_being_executed_agai
 }
 
 BOOST_AUTO_TEST_CASE(the_largest_datagram_is_a_request_and_an_answer) {
-  DoorWorld world;
+  server::DoorWorld world;
   UdpTalk client{world.door->udp()};
   const std::string head = "PUT k ";
   const std::string value(datagram_bytes_max - head.size(), 'v');
@@ -69,7 +69,7 @@ BOOST_AUTO_TEST_CASE(the_largest_datagram_is_a_request_and_an_answer) {
 }
 
 BOOST_AUTO_TEST_CASE(an_answer_beyond_the_cap_becomes_an_error) {
-  DoorWorld world{FrontDoorOptions{.udp_answer_bytes_max = 20}};
+  server::DoorWorld world{server::FrontDoorOptions{.udp_answer_bytes_max = 20}};
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("PUT k 1234567890123") == "OK\n");
   BOOST_TEST(client.ask("GET k") == "VALUE 1234567890123\n");
@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(an_answer_beyond_the_cap_becomes_an_error) {
 }
 
 BOOST_AUTO_TEST_CASE(malformed_datagrams_are_answered_with_errors_and_logged_without_their_bytes) {
-  DoorWorld world;
+  server::DoorWorld world;
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("secret nonsense").starts_with("ERROR "));
   BOOST_TEST(client.ask("@c.1 nonsense").starts_with("@c.1 ERROR "));
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(malformed_datagrams_are_answered_with_errors_and_logged_wit
 }
 
 BOOST_AUTO_TEST_CASE(what_is_an_answer_itself_is_not_answered) {
-  DoorWorld world;
+  server::DoorWorld world;
   UdpTalk client{world.door->udp()};
   for (const char* answer :
        {"OK", "ERROR why\n", "@c.1 VALUE 1\n", "NOT_FOUND", "Invalid command"}) {
@@ -101,7 +101,7 @@ BOOST_AUTO_TEST_CASE(what_is_an_answer_itself_is_not_answered) {
 }
 
 BOOST_AUTO_TEST_CASE(with_legacy_bare_text_is_answered_in_its_own_words) {
-  DoorWorld world{FrontDoorOptions{.udp_legacy = true}};
+  server::DoorWorld world{server::FrontDoorOptions{.udp_legacy = true}};
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("PUT key a value") == "Stored key -> a value");
   BOOST_TEST(client.ask("GET key") == "Retrieved key -> a value");
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(with_legacy_bare_text_is_answered_in_its_own_words) {
 }
 
 BOOST_AUTO_TEST_CASE(with_legacy_too_what_is_an_answer_itself_is_not_answered) {
-  DoorWorld world{FrontDoorOptions{.udp_legacy = true}};
+  server::DoorWorld world{server::FrontDoorOptions{.udp_legacy = true}};
   UdpTalk client{world.door->udp()};
   for (const char* answer : {"Stored k -> v", "Retrieved k -> v", "Deleted k", "Key not found",
                              "Not done: why", "Perhaps done, perhaps not: why"}) {
@@ -122,8 +122,8 @@ BOOST_AUTO_TEST_CASE(with_legacy_too_what_is_an_answer_itself_is_not_answered) {
 }
 
 BOOST_AUTO_TEST_CASE(late_answers_go_to_whom_they_belong) {
-  PatientService service;
-  DoorWorld world{&service, FrontDoorOptions{.udp_legacy = true}};
+  server::PatientService service;
+  server::DoorWorld world{&service, server::FrontDoorOptions{.udp_legacy = true}};
   UdpTalk first{world.door->udp()};
   UdpTalk second{world.door->udp()};
   first.send("@c.1 GET a");
@@ -137,8 +137,8 @@ BOOST_AUTO_TEST_CASE(late_answers_go_to_whom_they_belong) {
 }
 
 BOOST_AUTO_TEST_CASE(a_late_answer_beyond_the_cap_becomes_an_error_too) {
-  PatientService service;
-  DoorWorld world{&service, FrontDoorOptions{.udp_answer_bytes_max = 20}};
+  server::PatientService service;
+  server::DoorWorld world{&service, server::FrontDoorOptions{.udp_answer_bytes_max = 20}};
   UdpTalk client{world.door->udp()};
   client.send("@c.1 GET " + std::string(21, 'k'));
   service.wait_for(1);
@@ -147,8 +147,8 @@ BOOST_AUTO_TEST_CASE(a_late_answer_beyond_the_cap_becomes_an_error_too) {
 }
 
 BOOST_AUTO_TEST_CASE(beyond_the_limit_of_waiting_requests_the_answer_is_unavailable) {
-  PatientService service;
-  DoorWorld world{&service, {}, Level::warn};
+  server::PatientService service;
+  server::DoorWorld world{&service, {}, Level::warn};
   UdpTalk client{world.door->udp()};
   for (std::size_t sent = 0; sent < UdpServer::in_flight_max; ++sent) {
     client.send("GET a");
@@ -166,7 +166,7 @@ BOOST_AUTO_TEST_CASE(beyond_the_limit_of_waiting_requests_the_answer_is_unavaila
 }
 
 BOOST_AUTO_TEST_CASE(a_server_at_all_addresses_answers_from_the_one_that_was_asked) {
-  DoorWorld world{everywhere("0.0.0.0")};
+  server::DoorWorld world{everywhere("0.0.0.0")};
   // A UdpTalk is connected, so it receives nothing from other addresses.
   BOOST_TEST(UdpTalk{at("127.0.0.2", world)}.ask("PUT a 1") == "OK\n");
   BOOST_TEST(UdpTalk{at("127.0.0.1", world)}.ask("GET a") == "VALUE 1\n");
@@ -175,15 +175,15 @@ BOOST_AUTO_TEST_CASE(a_server_at_all_addresses_answers_from_the_one_that_was_ask
 
 BOOST_AUTO_TEST_CASE(a_server_at_all_addresses_of_ipv6_answers_from_the_one_that_was_asked,
                      *needs_ipv6()) {
-  DoorWorld world{everywhere("::")};
+  server::DoorWorld world{everywhere("::")};
   BOOST_TEST(UdpTalk{at("::1", world)}.ask("PUT a 1") == "OK\n");
   BOOST_TEST(UdpTalk{at("127.0.0.2", world)}.ask("GET a") == "VALUE 1\n");
   BOOST_TEST(UdpTalk{at("127.0.0.1", world)}.ask("GET a") == "VALUE 1\n");
 }
 
 BOOST_AUTO_TEST_CASE(a_late_answer_too_comes_from_the_address_that_was_asked) {
-  PatientService service;
-  DoorWorld world{&service, everywhere("0.0.0.0")};
+  server::PatientService service;
+  server::DoorWorld world{&service, everywhere("0.0.0.0")};
   UdpTalk first{at("127.0.0.2", world)};
   UdpTalk second{at("127.0.0.3", world)};
   first.send("GET a");
@@ -197,9 +197,9 @@ BOOST_AUTO_TEST_CASE(a_late_answer_too_comes_from_the_address_that_was_asked) {
 }
 
 BOOST_AUTO_TEST_CASE(a_broadcast_is_answered_from_an_address_of_the_machine) {
-  DoorWorld world{everywhere("0.0.0.0")};
+  server::DoorWorld world{everywhere("0.0.0.0")};
   const host::SocketAddress all = at("127.255.255.255", world);
-  const Descriptor client{::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
+  const host::Descriptor client{::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
   const int on = 1;
   ::setsockopt(client.number(), SOL_SOCKET, SO_BROADCAST, &on, sizeof on);
   BOOST_REQUIRE(::sendto(client.number(), "PING", 4, 0, all.get(), all.length) == 4);
@@ -210,7 +210,7 @@ BOOST_AUTO_TEST_CASE(a_broadcast_is_answered_from_an_address_of_the_machine) {
 }
 
 BOOST_AUTO_TEST_CASE(requests_and_answers_are_logged_with_the_clients_address) {
-  DoorWorld world;
+  server::DoorWorld world;
   UdpTalk client{world.door->udp()};
   BOOST_TEST(client.ask("@c.1 PUT a 1") == "@c.1 OK\n");
   const std::string log = world.stop_and_read_log();

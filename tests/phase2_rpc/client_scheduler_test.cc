@@ -52,21 +52,22 @@ BOOST_AUTO_TEST_CASE(small_pieces_of_work_run_at_once) {
 }
 
 BOOST_AUTO_TEST_CASE(clients_that_have_every_place_do_not_keep_a_replica_out) {
-  Station one{1, {}, "", "quintet", {}, {}, {.connections_max = 2, .peer_connections_max = 1}};
+  server::Station one{
+      1, {}, "", "quintet", {}, {}, {.connections_max = 2, .peer_connections_max = 1}};
   RawClient first{*one.server};
-  first.ask(peer_messages_method + 1);
+  first.ask(server::peer_messages_method + 1);
   first.hear_answers(1);
   RawClient second{*one.server};
-  second.ask(peer_messages_method + 1);
+  second.ask(server::peer_messages_method + 1);
   second.hear_answers(1);
   RawClient third{*one.server};
-  third.ask(peer_messages_method + 1);
+  third.ask(server::peer_messages_method + 1);
   third.hear_answers(1);
   BOOST_TEST(third.heard[Code::unavailable] == 1U);
   BOOST_TEST(third.not_executed == 1U);
   BOOST_TEST(third.hears_the_end());
   BOOST_TEST(one.server->counts().refused == 1U);
-  Station two{2};
+  server::Station two{2};
   one.peers_at({one.server->address(), two.server->address()});
   two.peers_at({one.server->address(), two.server->address()});
   two.wait_until([&] { return two.transport->connected({1}); });

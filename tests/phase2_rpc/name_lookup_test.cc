@@ -126,8 +126,8 @@ BOOST_AUTO_TEST_CASE(a_list_goes_on_while_the_name_of_its_first_server_is_looked
 
 BOOST_AUTO_TEST_CASE(replicas_talk_while_the_name_of_one_is_looked_up) {
   std::optional<HeldName> held{std::in_place};
-  Station one{1};
-  Station two{2};
+  server::Station one{1};
+  server::Station two{2};
   const std::vector<host::Endpoint> addresses{
       one.server->address(), two.server->address(), {.host = held->name, .port = 1}};
   two.peers_at({one.server->address(), two.server->address()});

@@ -29,7 +29,7 @@ struct WatchingWorld {
   }
 
   ShardedStore store{4};
-  sockets::ShardedStoreService service{store};
+  ShardedStoreService service{store};
   OpenWatches watches{service};
 };
 

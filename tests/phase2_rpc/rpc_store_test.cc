@@ -74,7 +74,7 @@ struct World {
 
   ShardedStore store;
   Counting counting{store};
-  sockets::Deduplicator once{counting};
+  Deduplicator once{counting};
   Dispatcher dispatcher;
   WorkPool pool;
   RpcServer server;
@@ -146,18 +146,18 @@ void check_that_each_value_is_replaced_once(Where where) {
   BOOST_TEST(swapped >= rounds);  // a client that is alone with a value swaps it
 }
 
-sim::HistoryTime history_now() {
-  return sim::HistoryTime{std::chrono::steady_clock::now().time_since_epoch()};
+checker::HistoryTime history_now() {
+  return checker::HistoryTime{std::chrono::steady_clock::now().time_since_epoch()};
 }
 
 /// The operations of one client, with unique values.
-std::vector<sim::Operation> play(World& world, std::uint64_t number, int operations) {
+std::vector<checker::Operation> play(World& world, std::uint64_t number, int operations) {
   RpcClient client{world.to_server(), ignore};
   Random random{number};
-  std::vector<sim::Operation> history;
+  std::vector<checker::Operation> history;
   std::string seen = "none";
   for (int i = 0; i < operations; ++i) {
-    sim::Operation operation;
+    checker::Operation operation;
     operation.client = number;
     operation.key = "key" + std::to_string(random.below(3));
     const std::string fresh = std::to_string(number) + "." + std::to_string(i);
@@ -208,11 +208,11 @@ std::vector<sim::Operation> play(World& world, std::uint64_t number, int operati
 void check_that_sixteen_clients_see_one_store(Where where) {
   World world{where};
   std::mutex mutex;
-  std::vector<sim::Operation> history;
+  std::vector<checker::Operation> history;
   std::vector<std::thread> clients;
   for (std::uint64_t number = 1; number <= 16; ++number) {
     clients.emplace_back([&, number] {
-      std::vector<sim::Operation> mine = play(world, number, 60);
+      std::vector<checker::Operation> mine = play(world, number, 60);
       const std::lock_guard lock{mutex};
       history.insert(history.end(), mine.begin(), mine.end());
     });
@@ -220,17 +220,18 @@ void check_that_sixteen_clients_see_one_store(Where where) {
   for (std::thread& client : clients) {
     client.join();
   }
-  const sim::CheckResult result = sim::check_history(history);
-  BOOST_TEST((result.verdict == sim::Verdict::linearizable), sim::describe(result.counterexample));
+  const checker::CheckResult result = checker::check_history(history);
+  BOOST_TEST((result.verdict == checker::Verdict::linearizable),
+             checker::describe(result.counterexample));
   BOOST_TEST(result.operations >= 16U * 50);
   // The checker works: it refuses the same history with one read of a value that was never written.
-  for (sim::Operation& operation : history) {
+  for (checker::Operation& operation : history) {
     if (operation.verb == Verb::get && operation.result == Status::ok) {
       operation.value = "never written";
       break;
     }
   }
-  BOOST_TEST((sim::check_history(history).verdict == sim::Verdict::not_linearizable));
+  BOOST_TEST((checker::check_history(history).verdict == checker::Verdict::not_linearizable));
 }
 
 }  // namespace

@@ -20,14 +20,14 @@ constexpr std::size_t large = 7 * 1024 * 1024;  // more than a second on the way
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(replicas_keep_a_connection_on_which_their_messages_take_long) {
-  Station two{2};
+  server::Station two{2};
   SlowLink link{two.server->address(), bytes_each_10_ms};
   Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
-  RpcPeerTransport::Options options;
+  server::RpcPeerTransport::Options options;
   options.self = {1};
   options.routes = {{.node = {2}, .rpc = link.address()}};
   options.keep_alive = impatient;
-  RpcPeerTransport transport{options, dispatcher, [](Level, std::string_view) {}};
+  server::RpcPeerTransport transport{options, dispatcher, [](Level, std::string_view) {}};
   two.peers_at({two.server->address(), two.server->address()});
   transport.start([](std::vector<host::PeerMessage>&) {});
   transport.meet({.members = {{.node = {2}, .address = "127.0.0.1:1"}}});

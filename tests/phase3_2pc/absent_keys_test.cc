@@ -55,7 +55,7 @@ struct Overtaking {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(2);
   const std::string of_eraser = cluster.key_of_home(3);  // sorts first, so it names the home
-  const std::vector<std::string> neighbours = commands_sim::neighbours_of(key);
+  const std::vector<std::string> neighbours = dialects_sim::neighbours_of(key);
   RequestId creation;
 };
 

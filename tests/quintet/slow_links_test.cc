@@ -33,7 +33,7 @@ struct SlowRun final : sim::NoteSink {
         events));
     sim::Simulator simulator{*protocol, scenario, 1, this};
     BOOST_TEST(!simulator.run().violation.has_value());
-    const sim::Operation& last = simulator.history().back();
+    const checker::Operation& last = simulator.history().back();
     last_result = last.key == "long" ? last.result : Status::unknown;  // otherwise nobody was asked
   }
 

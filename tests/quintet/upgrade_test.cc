@@ -182,13 +182,13 @@ class UpgradedCluster {
     simulator_.add(sim::Asked{
         .at = soon(), .who = std::to_string(node), .verb = Verb::put, .key = key, .value = "v"});
     pass(seconds{1});
-    return std::ranges::any_of(simulator_.history(), [&](const sim::Operation& each) {
+    return std::ranges::any_of(simulator_.history(), [&](const checker::Operation& each) {
       return each.key == key && each.result == Status::ok;
     });
   }
   bool all_take_writes() { return takes_a_write(1) && takes_a_write(2) && takes_a_write(3); }
   bool is_linearizable() const {
-    return sim::check_history(simulator_.history()).verdict == sim::Verdict::linearizable;
+    return checker::check_history(simulator_.history()).verdict == checker::Verdict::linearizable;
   }
 
   Programs programs;

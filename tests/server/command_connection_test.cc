@@ -11,7 +11,7 @@
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/server/door_world.h"
 
-namespace kv::sockets {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(phase1_command_connection)
 
 namespace {
@@ -26,9 +26,9 @@ FrontDoorOptions with_all(FrontDoorOptions options = {}) {
 
 BOOST_AUTO_TEST_CASE(all_protocols_see_the_same_keys) {
   DoorWorld world{with_all()};
-  TcpTalk redis{world.door->resp()};
-  TcpTalk memcached{world.door->memcache()};
-  TcpTalk line{world.door->tcp()};
+  sockets::TcpTalk redis{world.door->resp()};
+  sockets::TcpTalk memcached{world.door->memcache()};
+  sockets::TcpTalk line{world.door->tcp()};
   BOOST_TEST(redis.ask("SET a 1 EX 100\r\n") == "+OK\r\n");
   const std::string value = "VALUE a 0 1\r\n1\r\nEND\r\n";
   BOOST_TEST(memcached.exchange("get a\r\n", value.size()) == value);
@@ -41,7 +41,7 @@ BOOST_AUTO_TEST_CASE(all_protocols_see_the_same_keys) {
 
 BOOST_AUTO_TEST_CASE(a_pipeline_of_100_000_requests_is_answered_in_order) {
   DoorWorld world{with_all()};
-  TcpTalk client{world.door->resp()};
+  sockets::TcpTalk client{world.door->resp()};
   std::string requests;
   std::string expected;
   for (int i = 1; i <= 100'000; ++i) {
@@ -53,7 +53,7 @@ BOOST_AUTO_TEST_CASE(a_pipeline_of_100_000_requests_is_answered_in_order) {
 
 BOOST_AUTO_TEST_CASE(the_same_in_memcacheds_protocol) {
   DoorWorld world{with_all()};
-  TcpTalk client{world.door->memcache()};
+  sockets::TcpTalk client{world.door->memcache()};
   std::string requests = "set n 0 0 1\r\n0\r\n";
   std::string expected = "STORED\r\n";
   for (int i = 1; i <= 100'000; ++i) {
@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(what_is_no_request_ends_one_client_and_harms_no_other) {
   DoorWorld world{with_all()};
   const host::SocketAddress resp = world.door->resp();
   const host::SocketAddress memcache = world.door->memcache();
-  TcpTalk neighbour{resp};
+  sockets::TcpTalk neighbour{resp};
   struct Wrong {
     const host::SocketAddress& port;
     std::string request;
@@ -86,22 +86,23 @@ BOOST_AUTO_TEST_CASE(what_is_no_request_ends_one_client_and_harms_no_other) {
       {memcache, "\x80\x01", ""},
       {memcache, std::string(70'000, 'x'), "CLIENT_ERROR line too long\r\n"}};
   for (const Wrong& wrong : all) {
-    TcpTalk client{wrong.port};
+    sockets::TcpTalk client{wrong.port};
     client.send(wrong.request);
     BOOST_TEST(client.receive_until_closed() == wrong.answer, wrong.request.substr(0, 20));
     BOOST_TEST(neighbour.ask("PING\r\n") == "+PONG\r\n");
   }
-  BOOST_TEST(TcpTalk{resp}.ask("LPUSH a b\r\n").starts_with("-ERR unknown command 'LPUSH'"));
-  BOOST_TEST(TcpTalk{memcache}.ask("hset a b c\r\n") == "ERROR\r\n");
+  BOOST_TEST(
+      sockets::TcpTalk{resp}.ask("LPUSH a b\r\n").starts_with("-ERR unknown command 'LPUSH'"));
+  BOOST_TEST(sockets::TcpTalk{memcache}.ask("hset a b c\r\n") == "ERROR\r\n");
 }
 
 BOOST_AUTO_TEST_CASE(who_never_reads_holds_up_nobody_else_and_no_memory) {
   DoorWorld world{with_all()};
-  TcpTalk setter{world.door->resp()};
+  sockets::TcpTalk setter{world.door->resp()};
   const std::string value(1'000'000, 'v');
   BOOST_TEST(setter.ask("*3\r\n$3\r\nSET\r\n$1\r\nv\r\n$1000000\r\n" + value + "\r\n") ==
              "+OK\r\n");
-  TcpTalk deaf{world.door->resp()};
+  sockets::TcpTalk deaf{world.door->resp()};
   std::string requests;
   for (int i = 0; i < 1'000; ++i) {
     requests += "GET v\r\n";
@@ -111,7 +112,7 @@ BOOST_AUTO_TEST_CASE(who_never_reads_holds_up_nobody_else_and_no_memory) {
   for (int i = 0; i < 1'000; ++i) {
     gets += "get v\r\n";
   }
-  TcpTalk deaf_too{world.door->memcache()};
+  sockets::TcpTalk deaf_too{world.door->memcache()};
   deaf_too.send(gets);
   for (int i = 0; i < 100; ++i) {
     BOOST_TEST(setter.ask("PING\r\n") == "+PONG\r\n");
@@ -122,7 +123,7 @@ BOOST_AUTO_TEST_CASE(who_never_reads_holds_up_nobody_else_and_no_memory) {
 BOOST_AUTO_TEST_CASE(what_has_arrived_is_answered_before_the_door_closes) {
   PatientService service;
   DoorWorld world{&service, with_all()};
-  TcpTalk client{world.door->resp()};
+  sockets::TcpTalk client{world.door->resp()};
   client.send("SET a 1\r\nSET b 2\r\n");
   service.wait_for(1);  // they are one program
   std::thread stopper{[&world] { world.door->stop(); }};
@@ -135,13 +136,13 @@ BOOST_AUTO_TEST_CASE(who_leaves_before_the_answer_harms_nobody) {
   PatientService service;
   DoorWorld world{&service, with_all()};
   {
-    TcpTalk client{world.door->resp()};
+    sockets::TcpTalk client{world.door->resp()};
     client.send("STRLEN a\r\n");
     service.wait_for(1);
     client.reset();
   }
   service.answer(0);
-  TcpTalk other{world.door->resp()};
+  sockets::TcpTalk other{world.door->resp()};
   BOOST_TEST(other.ask("PING\r\n") == "+PONG\r\n");
 }
 
@@ -149,18 +150,18 @@ BOOST_AUTO_TEST_CASE(one_client_too_many_is_told_so_in_its_protocol) {
   FrontDoorOptions options = with_all();
   options.connections_max = 1;
   DoorWorld world{options};
-  TcpTalk first{world.door->resp()};
+  sockets::TcpTalk first{world.door->resp()};
   BOOST_TEST(first.ask("PING\r\n") == "+PONG\r\n");
-  BOOST_TEST(TcpTalk{world.door->resp()}.receive_until_closed() ==
+  BOOST_TEST(sockets::TcpTalk{world.door->resp()}.receive_until_closed() ==
              "-ERR max number of clients reached\r\n");
-  BOOST_TEST(TcpTalk{world.door->memcache()}.receive_until_closed() ==
+  BOOST_TEST(sockets::TcpTalk{world.door->memcache()}.receive_until_closed() ==
              "ERROR Too many open connections\r\n");
 }
 
 BOOST_AUTO_TEST_CASE(memcached_answers_datagrams) {
   using namespace std::string_literals;
   DoorWorld world{with_all()};
-  UdpTalk client{world.door->memcache()};
+  sockets::UdpTalk client{world.door->memcache()};
   const std::string head = "\0\7\0\0\0\1\0\0"s;
   BOOST_TEST(client.ask(head + "set a 0 0 3000\r\n" + std::string(3'000, 'v') + "\r\n") ==
              head + "STORED\r\n");
@@ -181,7 +182,7 @@ BOOST_AUTO_TEST_CASE(every_request_of_a_datagram_is_executed_also_after_a_late_a
   using namespace std::string_literals;
   PatientService service;
   DoorWorld world{&service, with_all()};
-  UdpTalk client{world.door->memcache()};
+  sockets::UdpTalk client{world.door->memcache()};
   const std::string head = "\0\7\0\0\0\1\0\0"s;
   client.send(head + "set a 0 60 1\r\n1\r\nverbosity 0\r\nset b 0 60 1\r\n2\r\n");
   for (std::size_t i = 0; i < 2; ++i) {
@@ -193,12 +194,12 @@ BOOST_AUTO_TEST_CASE(every_request_of_a_datagram_is_executed_also_after_a_late_a
 
 BOOST_AUTO_TEST_CASE(the_list_of_clients_has_all_that_are_connected) {
   DoorWorld world{with_all()};
-  TcpTalk asker{world.door->resp()};
+  sockets::TcpTalk asker{world.door->resp()};
   const auto is_listed = [&asker] {
     const std::size_t bytes = std::stoul(asker.ask("CLIENT LIST\r\n").substr(1));
     return asker.receive(bytes + 2).contains(" name=other ");
   };
-  TcpTalk other{world.door->resp()};
+  sockets::TcpTalk other{world.door->resp()};
   BOOST_TEST(other.ask("CLIENT SETNAME other\r\n") == "+OK\r\n");
   BOOST_TEST(is_listed());
   other.reset();
@@ -207,11 +208,11 @@ BOOST_AUTO_TEST_CASE(the_list_of_clients_has_all_that_are_connected) {
 
 BOOST_AUTO_TEST_CASE(the_totals_of_info_can_be_reset) {
   DoorWorld world{with_all()};
-  TcpTalk client{world.door->resp()};
+  sockets::TcpTalk client{world.door->resp()};
   BOOST_TEST(client.ask("CONFIG RESETSTAT\r\n") == "+OK\r\n");
   const std::string info = client.receive(std::stoul(client.ask("INFO\r\n").substr(1)));
   BOOST_TEST(info.contains("received:0\r\ntotal_commands_processed:1\r\n"), info);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::sockets
+}  // namespace kv::server

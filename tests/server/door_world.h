@@ -23,7 +23,7 @@
 #include "server/http/status_pages.h"
 #include "tests/must.h"
 
-namespace kv::sockets {
+namespace kv::server {
 
 /// A sweep for expired keys holds the lock of every shard and of its loop. TSan follows at most 64.
 inline constexpr std::size_t shards_for_tsan = 60;
@@ -148,4 +148,4 @@ class PatientService final : public Service {
   std::vector<std::pair<Command, Done>> waiting_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::server

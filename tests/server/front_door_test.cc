@@ -19,7 +19,7 @@
 #include "tests/server/door_world.h"
 #include "tests/skip.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 using namespace std::chrono_literals;
@@ -61,11 +61,11 @@ BOOST_AUTO_TEST_SUITE(sockets_front_door)
 BOOST_AUTO_TEST_CASE(what_a_loop_reads_in_one_turn_is_begun_together_over_either_transport) {
   GatheringService service;
   DoorWorld world{&service, FrontDoorOptions{.threads = 1}};
-  TcpTalk tcp{world.door->tcp()};
+  sockets::TcpTalk tcp{world.door->tcp()};
   BOOST_TEST(tcp.ask("GET a\nGET b\nGET c\n") == "VALUE 3\n");
   BOOST_TEST(tcp.receive_line() == "VALUE 3\n");
   BOOST_TEST(tcp.receive_line() == "VALUE 3\n");
-  BOOST_TEST(UdpTalk{world.door->udp()}.ask("GET a") == "VALUE 1\n");
+  BOOST_TEST(sockets::UdpTalk{world.door->udp()}.ask("GET a") == "VALUE 1\n");
 }
 
 BOOST_AUTO_TEST_CASE(four_loops_serve_many_clients_over_both_transports) {
@@ -75,8 +75,8 @@ BOOST_AUTO_TEST_CASE(four_loops_serve_many_clients_over_both_transports) {
   std::vector<std::thread> clients;
   for (int i = 0; i < 8; ++i) {
     clients.emplace_back([&, i] {
-      TcpTalk tcp{world.door->tcp()};
-      UdpTalk udp{world.door->udp()};
+      sockets::TcpTalk tcp{world.door->tcp()};
+      sockets::UdpTalk udp{world.door->udp()};
       const std::string key = "k" + std::to_string(i);
       for (int round = 0; round < rounds; ++round) {
         const std::string id = fmt::format("@{}.{}", key, round + 1);
@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(four_loops_serve_many_clients_over_both_transports) {
 BOOST_AUTO_TEST_CASE(late_answers_reach_the_right_clients_of_four_loops) {
   PatientService service;
   DoorWorld world{&service, FrontDoorOptions{.threads = 4}};
-  std::vector<TcpTalk> clients;
+  std::vector<sockets::TcpTalk> clients;
   for (std::size_t i = 0; i < 20; ++i) {
     clients.emplace_back(world.door->tcp());
     clients.back().send("GET k" + std::to_string(i) + "\n");
@@ -114,8 +114,8 @@ BOOST_AUTO_TEST_CASE(late_answers_reach_the_right_clients_of_four_loops) {
 BOOST_AUTO_TEST_CASE(a_stop_waits_for_the_answers_that_are_owed) {
   PatientService service;
   DoorWorld world{&service};
-  TcpTalk client{world.door->tcp()};
-  UdpTalk datagrams{world.door->udp()};
+  sockets::TcpTalk client{world.door->tcp()};
+  sockets::UdpTalk datagrams{world.door->udp()};
   client.send("GET a\nGET b\nPUT c hal");
   datagrams.send("GET d");
   service.wait_for(3);
@@ -131,8 +131,8 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_for_the_answers_that_are_owed) {
 
 BOOST_AUTO_TEST_CASE(a_stop_closes_quiet_connections_at_once) {
   DoorWorld world{FrontDoorOptions{.threads = 2, .drain_timeout = 1h}};
-  TcpTalk quiet{world.door->tcp()};
-  TcpTalk half{world.door->tcp()};
+  sockets::TcpTalk quiet{world.door->tcp()};
+  sockets::TcpTalk half{world.door->tcp()};
   BOOST_TEST(quiet.ask("PING\n") == "OK\n");
   half.send("PUT a hal");
   world.door->stop();
@@ -158,19 +158,20 @@ struct BusyService final : Service {
 BOOST_AUTO_TEST_CASE(a_stop_closes_a_connection_that_is_accepted_meanwhile) {
   BusyService service;
   DoorWorld world{&service, FrontDoorOptions{.threads = 2}};
-  TcpTalk at_accepting_loop{world.door->tcp()};
-  TcpTalk at_other_loop{world.door->tcp()};
+  sockets::TcpTalk at_accepting_loop{world.door->tcp()};
+  sockets::TcpTalk at_other_loop{world.door->tcp()};
   BOOST_TEST(!at_other_loop.ask("PUT a 1\n").empty());
   at_accepting_loop.send("GET a\n");
   service.has_begun.wait();
-  TcpTalk late[] = {TcpTalk{world.door->tcp()}, TcpTalk{world.door->tcp()}};  // one for each loop
+  sockets::TcpTalk late[] = {sockets::TcpTalk{world.door->tcp()},
+                             sockets::TcpTalk{world.door->tcp()}};  // one for each loop
   at_other_loop.half_close();  // so the other loop can end at once
 
   std::thread stopping{[&] { world.door->stop(); }};
   ::poll(nullptr, 0, 50);  // the other loop must not end in this time, and no event shows that
   service.may_end.count_down();
   stopping.join();
-  for (TcpTalk& client : late) {
+  for (sockets::TcpTalk& client : late) {
     BOOST_TEST(client.receive_until_closed().empty());
   }
 }
@@ -178,7 +179,7 @@ BOOST_AUTO_TEST_CASE(a_stop_closes_a_connection_that_is_accepted_meanwhile) {
 BOOST_AUTO_TEST_CASE(a_stop_waits_no_longer_than_its_deadline) {
   PatientService service;
   DoorWorld world{&service, FrontDoorOptions{.drain_timeout = 20ms}};
-  TcpTalk client{world.door->tcp()};
+  sockets::TcpTalk client{world.door->tcp()};
   client.send("GET a\n");
   service.wait_for(1);
   world.door->stop();
@@ -189,7 +190,7 @@ BOOST_AUTO_TEST_CASE(a_stop_waits_no_longer_than_its_deadline) {
 
 BOOST_AUTO_TEST_CASE(a_client_that_does_not_read_cannot_hold_up_a_stop) {
   DoorWorld world{FrontDoorOptions{.drain_timeout = 20ms}};
-  TcpTalk client{world.door->tcp(), 4096};
+  sockets::TcpTalk client{world.door->tcp(), 4096};
   BOOST_TEST(client.ask("PUT k " + std::string(1'000'000, 'v') + "\n") == "OK\n");
   std::string requests;
   for (int i = 0; i < 100; ++i) {
@@ -217,9 +218,10 @@ BOOST_AUTO_TEST_CASE(a_port_in_use_is_told_in_one_line) {
 BOOST_AUTO_TEST_CASE(the_error_for_a_port_in_use_names_its_protocol) {
   const DoorWorld world;
   const host::Endpoint taken = at(world.door->tcp());
-  BOOST_TEST(error_text(listen_tcp(taken, "resp")).starts_with("cannot listen on resp "));
-  BOOST_TEST(error_text(bind_udp(at(world.door->udp()), 1)).starts_with("cannot listen on udp "));
-  const std::unique_ptr<EventLoop> loop = must(EventLoop::open());
+  BOOST_TEST(error_text(host::listen_tcp(taken, "resp")).starts_with("cannot listen on resp "));
+  BOOST_TEST(
+      error_text(host::bind_udp(at(world.door->udp()), 1)).starts_with("cannot listen on udp "));
+  const std::unique_ptr<host::EventLoop> loop = must(host::EventLoop::open());
   BOOST_TEST(error_text(HttpServer::listen(loop->base(), taken, {}))
                  .starts_with("cannot listen on http "));
   BOOST_TEST(reason_against({.tcp = taken}).starts_with("cannot listen on tcp "));
@@ -234,8 +236,8 @@ BOOST_AUTO_TEST_CASE(a_host_that_does_not_exist_is_told) {
 BOOST_AUTO_TEST_CASE(clients_come_over_ipv6_too, *needs_ipv6()) {
   const host::Endpoint six{.host = "::1", .port = 0, .off = false};
   DoorWorld world{FrontDoorOptions{.tcp = six, .udp = six, .threads = 2}};
-  BOOST_TEST(TcpTalk{world.door->tcp()}.ask("PUT a 1\n") == "OK\n");
-  BOOST_TEST(UdpTalk{world.door->udp()}.ask("GET a") == "VALUE 1\n");
+  BOOST_TEST(sockets::TcpTalk{world.door->tcp()}.ask("PUT a 1\n") == "OK\n");
+  BOOST_TEST(sockets::UdpTalk{world.door->udp()}.ask("GET a") == "VALUE 1\n");
   BOOST_TEST(world.door->ready_line().starts_with("ready tcp=[::1]:"));
   const std::string log = world.stop_and_read_log();
   BOOST_TEST(log.contains("from=[::1]:"));
@@ -245,7 +247,7 @@ BOOST_AUTO_TEST_CASE(clients_come_over_ipv6_too, *needs_ipv6()) {
 BOOST_AUTO_TEST_CASE(a_host_name_is_resolved) {
   const host::Endpoint name{.host = "localhost", .port = 0, .off = false};
   DoorWorld world{FrontDoorOptions{.tcp = name}};
-  BOOST_TEST(TcpTalk{world.door->tcp()}.ask("PING\n") == "OK\n");
+  BOOST_TEST(sockets::TcpTalk{world.door->tcp()}.ask("PING\n") == "OK\n");
   BOOST_TEST(world.door->ready_line().ends_with(" udp=off http=off"));
 }
 
@@ -256,7 +258,7 @@ BOOST_AUTO_TEST_CASE(operators_ask_over_http) {
   for (const auto& [path, expected] :
        {std::pair{"/healthz", "ok"}, std::pair{"/metrics", "quintet_connections 0\n"},
         std::pair{"/status", "\"connections\": 0"}}) {
-    TcpTalk client{world.door->http()};
+    sockets::TcpTalk client{world.door->http()};
     client.send(std::string{"GET "} + path + " HTTP/1.0\r\n\r\n");
     const std::string page = client.receive_until_closed();
     BOOST_TEST(page.starts_with("HTTP/1.0 200 OK\r\n"), page);
@@ -268,7 +270,7 @@ BOOST_AUTO_TEST_CASE(what_was_counted_is_shown) {
   DoorWorld world{FrontDoorOptions{.more_figures = [](std::vector<Metric>& metrics) {
     metrics.push_back({Metric::Kind::gauge, "items", "Keys in the store", {}, 7});
   }}};
-  TcpTalk client{world.door->tcp()};
+  sockets::TcpTalk client{world.door->tcp()};
   BOOST_TEST(client.ask("PUT a 1\n") == "OK\n");
   BOOST_TEST(client.ask("bad\n").starts_with("ERROR"));
   const std::string metrics = to_prometheus(world.door->metrics());
@@ -299,4 +301,4 @@ BOOST_AUTO_TEST_CASE(the_status_page_nests_labels_and_leaves_histograms_out) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::sockets
+}  // namespace kv::server

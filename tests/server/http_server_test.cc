@@ -13,7 +13,7 @@
 
 #include "tests/must.h"
 
-namespace kv::sockets {
+namespace kv::server {
 namespace {
 
 /// A client on the server's own loop. It sends at once and collects the answer until the end.
@@ -271,4 +271,4 @@ BOOST_AUTO_TEST_CASE(a_server_may_go_while_connections_are_open) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::sockets
+}  // namespace kv::server

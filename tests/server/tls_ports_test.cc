@@ -13,7 +13,7 @@
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/server/door_world.h"
 
-namespace kv::sockets {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(phase1_tls_ports)
 
 namespace {
@@ -73,7 +73,7 @@ class TlsTalk {
 
   std::shared_ptr<boost::asio::ssl::context> context_;
   host::TlsPipe pipe_;
-  TcpTalk socket_;
+  sockets::TcpTalk socket_;
   Bytes received_;
 };
 
@@ -128,11 +128,11 @@ BOOST_AUTO_TEST_CASE(a_client_resumes_its_session) {
   World world;
   const auto context =
       must(host::open_tls(world.certificates.signed_by("ours", "client"), host::TlsSide::client));
-  std::unique_ptr<SSL_SESSION, Release<SSL_SESSION_free>> session;
+  std::unique_ptr<SSL_SESSION, host::Release<SSL_SESSION_free>> session;
   for (const int resumed : {0, 1}) {
-    const TcpTalk client{world.door.door->resp()};
+    const sockets::TcpTalk client{world.door.door->resp()};
     BOOST_REQUIRE(::fcntl(client.number(), F_SETFL, 0) == 0);  // blocking
-    const std::unique_ptr<SSL, Release<SSL_free>> ssl{SSL_new(context->native_handle())};
+    const std::unique_ptr<SSL, host::Release<SSL_free>> ssl{SSL_new(context->native_handle())};
     SSL_set_fd(ssl.get(), client.number());
     SSL_set_session(ssl.get(), session.get());
     BOOST_REQUIRE(SSL_connect(ssl.get()) == 1);
@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(who_has_no_certificate_of_the_authority_is_closed_and_logge
   stranger.authority = world.authority;
   const FrontDoor& door = *world.door.door;
   BOOST_TEST(TlsTalk(stranger, door.resp()).ask("PING\r\n", SIZE_MAX) == "");
-  TcpTalk plain{door.resp()};
+  sockets::TcpTalk plain{door.resp()};
   plain.send("PING\r\n");
   BOOST_TEST(!plain.receive_until_closed().contains("PONG"));
   TlsTalk good{world.certificates.signed_by("ours", "client"), door.resp()};
@@ -166,7 +166,7 @@ BOOST_AUTO_TEST_CASE(a_handshake_that_never_comes_has_a_deadline) {
   FrontDoorOptions options = World::options(certificates.signed_by("ours", "server"));
   options.request_timeout = std::chrono::milliseconds{20};
   DoorWorld world{options};
-  BOOST_TEST(TcpTalk{world.door->resp()}.receive_until_closed() == "");
+  BOOST_TEST(sockets::TcpTalk{world.door->resp()}.receive_until_closed() == "");
 }
 
 BOOST_AUTO_TEST_CASE(credentials_without_tls_leave_the_option_security_in_effect) {
@@ -176,7 +176,7 @@ BOOST_AUTO_TEST_CASE(credentials_without_tls_leave_the_option_security_in_effect
   std::ofstream{certificates.file("password")} << "sesame";
   options.credentials = must(host::Credentials::read({.password = certificates.file("password")}));
   DoorWorld world{options};
-  TcpTalk plain{world.door->resp()};
+  sockets::TcpTalk plain{world.door->resp()};
   plain.send("AUTH sesame\r\nQUIT\r\n");
   BOOST_REQUIRE(!plain.receive_until_closed().contains("OK"));
   TlsTalk talk{certificates.signed_by("ours", "client"), world.door->resp()};
@@ -207,4 +207,4 @@ BOOST_AUTO_TEST_CASE(a_door_does_not_open_with_a_setting_that_would_have_no_effe
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::sockets
+}  // namespace kv::server

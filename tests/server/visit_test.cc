@@ -11,7 +11,7 @@
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/server/door_world.h"
 
-namespace kv::sockets {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(sockets_visit)
 
 namespace {
@@ -25,11 +25,11 @@ struct RunningLoop {
     return loop->visit([] { return true; });
   }
 
-  const std::unique_ptr<EventLoop> loop = must(EventLoop::open());
+  const std::unique_ptr<host::EventLoop> loop = must(host::EventLoop::open());
   std::thread thread{[this] { loop->run(); }};
 };
 
-struct LeftOver final : Again {
+struct LeftOver final : host::Again {
   void again() override { is_done = true; }
   std::atomic<bool> is_done{false};
 };
@@ -44,7 +44,7 @@ FrontDoorOptions with_resp() {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(a_loop_that_does_not_run_has_no_visitors) {
-  BOOST_TEST(!must(EventLoop::open())->visit([] { return true; }));
+  BOOST_TEST(!must(host::EventLoop::open())->visit([] { return true; }));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_loop_has_visitors_only_while_it_sleeps, RunningLoop) {
@@ -62,7 +62,7 @@ BOOST_FIXTURE_TEST_CASE(a_loop_has_visitors_only_while_it_sleeps, RunningLoop) {
 
 BOOST_FIXTURE_TEST_CASE(one_sleep_has_a_limited_number_of_visits, RunningLoop) {
   BOOST_REQUIRE(eventually([this] { return visit(); }));
-  for (int visits = 1; visits < EventLoop::visits_a_sleep_max; ++visits) {
+  for (int visits = 1; visits < host::EventLoop::visits_a_sleep_max; ++visits) {
     BOOST_TEST(visit());
   }
   BOOST_TEST(!visit());
@@ -82,8 +82,8 @@ BOOST_AUTO_TEST_CASE(the_loop_wakes_for_what_a_visitor_leaves) {
 BOOST_AUTO_TEST_CASE(a_connection_goes_on_whichever_thread_has_answered) {
   PatientService service;
   DoorWorld world{&service, with_resp()};
-  TcpTalk line{world.door->tcp()};
-  TcpTalk resp{world.door->resp()};
+  sockets::TcpTalk line{world.door->tcp()};
+  sockets::TcpTalk resp{world.door->resp()};
   for (std::size_t round = 0; round < visit_rounds; ++round) {
     line.send("GET k" + std::to_string(round) + "\n");
     service.wait_for(2 * round + 1);
@@ -100,7 +100,7 @@ BOOST_AUTO_TEST_CASE(requests_behind_the_answered_one_need_no_further_input) {
   PatientService service;
   DoorWorld world{&service, with_resp()};
   for (std::size_t round = 0; round < visit_rounds; ++round) {
-    TcpTalk resp{world.door->resp()};
+    sockets::TcpTalk resp{world.door->resp()};
     resp.send("SET a 1\r\nQUIT\r\n");
     service.wait_for(round + 1);
     service.answer(round);
@@ -109,4 +109,4 @@ BOOST_AUTO_TEST_CASE(requests_behind_the_answered_one_need_no_further_input) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::sockets
+}  // namespace kv::server

@@ -33,7 +33,7 @@ struct Settings {
   NodeId node{1};
   std::vector<host::Peer> peers;
   std::string data;
-  std::string cluster = rpc::ReplicaFlags{}.cluster;
+  std::string cluster = server::ReplicaFlags{}.cluster;
   Revision above = 0;
 };
 
@@ -104,7 +104,7 @@ std::string report_of(const backup::Founder& founder, const wire::BackupHead& he
       "{} is a founder's now: node {}, of {}. {} phase{}_server with --join.\n"
       "Missing: {}, and the memory of retries. A lock from before may look held or free.\n"
       "Revisions start at {} or above.\n",
-      founder.directory, founder.node.value, rpc::founders_line(founder.founders),
+      founder.directory, founder.node.value, server::founders_line(founder.founders),
       founder.founders.size() > 1 ? "Restore the same file at the other founders, and start"
                                   : "Start",
       founder.phase, what_is_missing(head), founder.revision);

@@ -34,7 +34,7 @@ bool is_written_by_restore(std::string_view name) {
   constexpr std::string_view unfinished = ".new";  // see host::write_line()
   const std::string_view stem =
       name.ends_with(unfinished) ? name.substr(0, name.size() - unfinished.size()) : name;
-  return stem == "founded" || stem == "owner" || stem == rpc::restored_alone_file ||
+  return stem == "founded" || stem == "owner" || stem == server::restored_alone_file ||
          name == storage::SnapshotFiles::unfinished_name || storage::is_name_of_spare(name) ||
          storage::is_numbered_name(name, storage::segment_prefix) ||
          storage::is_numbered_name(name, storage::SnapshotFiles::prefix);
@@ -42,12 +42,12 @@ bool is_written_by_restore(std::string_view name) {
 
 /// Whether a restore or a replica would take this file for its own. --found has written no data.
 bool is_in_the_way(host::Disk& disk, const std::string& directory, const std::string& name) {
-  constexpr std::string_view of_replicas[] = {rpc::restored_file, "founders", "choices",
-                                              "addresses", rpc::second_cluster_file};
+  constexpr std::string_view of_replicas[] = {server::restored_file, "founders", "choices",
+                                              "addresses", server::second_cluster_file};
   if (name == "founded") {
-    return !rpc::founders_by_step(disk, directory);
+    return !server::founders_by_step(disk, directory);
   }
-  return rpc::is_of_a_replica(name) || (is_written_by_restore(name) && name != "founded.new") ||
+  return server::is_of_a_replica(name) || (is_written_by_restore(name) && name != "founded.new") ||
          std::ranges::count(of_replicas, name) > 0;
 }
 
@@ -62,7 +62,7 @@ Result<> refuse_data(host::Disk& disk, const std::string& directory) {
   if (error && error != std::errc::no_such_file_or_directory) {
     return Error{"cannot read " + directory + ": " + error.message(), error};
   }
-  const bool is_interrupted = std::ranges::count(names, rpc::restoring_file) > 0;
+  const bool is_interrupted = std::ranges::count(names, server::restoring_file) > 0;
   for (const std::string& name : names) {
     if (!(is_interrupted && is_written_by_restore(name)) && is_in_the_way(disk, directory, name)) {
       return Error{fmt::format(
@@ -123,21 +123,22 @@ Result<> fill_directory(host::Disk& disk, const std::string& path,
                         const wire::BackupSummary& backup, const Founder& founder) {
   const std::string& directory = founder.directory;
   const std::string line = fmt::format("{} at revision {}", name_of(backup), founder.revision);
-  std::error_code error = host::write_line(disk, directory, rpc::restoring_file, line);
+  std::error_code error = host::write_line(disk, directory, server::restoring_file, line);
   error = error ? error : remove_restored(disk, directory);
   if (!error && founder.is_without_peers) {
-    error = host::write_line(disk, directory, rpc::restored_alone_file, "without --peers");
+    error = host::write_line(disk, directory, server::restored_alone_file, "without --peers");
   }
   if (error) {
     return result_in(directory, error);
   }
-  if (Result<> founded = rpc::found_directory(disk, directory, founder.founders); !founded) {
+  if (Result<> founded = server::found_directory(disk, directory, founder.founders); !founded) {
     return founded;
   }
-  const auto journal = storage::JournalFiles::open(
-      {disk, directory, storage::Sync::always}, {.id = host::seed_or_drawn(std::nullopt),
-                                                 .segment_bytes = rpc::ReplicaFlags{}.segment_bytes,
-                                                 .first_record = first_record});
+  const auto journal =
+      storage::JournalFiles::open({disk, directory, storage::Sync::always},
+                                  {.id = host::seed_or_drawn(std::nullopt),
+                                   .segment_bytes = server::ReplicaFlags{}.segment_bytes,
+                                   .first_record = first_record});
   if (!journal) {
     return journal.error();
   }
@@ -145,11 +146,12 @@ Result<> fill_directory(host::Disk& disk, const std::string& path,
   if (Result<> written = write_snapshot(snapshots, path, backup, founder); !written) {
     return written;
   }
-  const std::string owner = rpc::owner_line(founder.phase, founder.node, founder.cluster);
+  const std::string owner = server::owner_line(founder.phase, founder.node, founder.cluster);
   if (Result<> claimed = host::claim_directory(disk, directory, {.owner = owner}); !claimed) {
     return claimed;
   }
-  error = disk.rename(directory + "/" + rpc::restoring_file, directory + "/" + rpc::restored_file);
+  error = disk.rename(directory + "/" + server::restoring_file,
+                      directory + "/" + server::restored_file);
   return result_in(directory, error ? error : disk.sync_directory(directory));
 }
 
@@ -158,8 +160,8 @@ void clean_up(host::Disk& disk, const std::string& directory, bool has_made_lock
   if (remove_restored(disk, directory)) {
     return;
   }
-  const std::string mark = rpc::restoring_file;
-  for (const std::string& name : {mark, mark + ".new", {rpc::restored_file}}) {
+  const std::string mark = server::restoring_file;
+  for (const std::string& name : {mark, mark + ".new", {server::restored_file}}) {
     static_cast<void>(disk.remove(fmt::format("{}/{}", directory, name)));  // it may not exist
   }
   if (has_made_lock) {

@@ -34,11 +34,11 @@ class BackupCaller {
         client_(only(std::move(options), server), [](auto, auto) {}) {}
 
   /// The answer if it is ok. Otherwise see why() and may_pass().
-  std::optional<rpc::BackupAnswer> call(const BackupStep& step, Duration timeout) {
+  std::optional<server::BackupAnswer> call(const BackupStep& step, Duration timeout) {
     if (!client_.why_unusable().empty()) {
       return fail(client_.why_unusable(), false);
     }
-    auto [result, answer] = client_.call_and_wait(rpc::backup_read, step, {}, timeout);
+    auto [result, answer] = client_.call_and_wait(server::backup_read, step, {}, timeout);
     if (!answer) {
       return fail_as(result);
     }
@@ -102,7 +102,7 @@ class BackupCaller {
 Result<Bytes> take_chunk(BackupCaller& caller, const BackupStep& step, Duration timeout) {
   const Instant deadline = host::run_now() + timeout;
   for (Duration left = timeout; left > Duration{}; left = deadline - host::run_now()) {
-    if (std::optional<rpc::BackupAnswer> answer = caller.call(step, left)) {
+    if (std::optional<server::BackupAnswer> answer = caller.call(step, left)) {
       return std::move(answer->reply.value);
     }
     if (!caller.may_pass()) {
@@ -114,7 +114,7 @@ Result<Bytes> take_chunk(BackupCaller& caller, const BackupStep& step, Duration 
 }
 
 Result<FrozenStore> frozen_store_of(const std::shared_ptr<BackupCaller>& caller, std::uint64_t id,
-                                    const rpc::BackupAnswer& answer, Duration timeout) {
+                                    const server::BackupAnswer& answer, Duration timeout) {
   const std::optional<BackupChunk> first = backup_chunk_of(answer.reply.value);
   if (!first) {
     return Error{"the replica's answer is malformed"};

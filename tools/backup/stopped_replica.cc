@@ -68,11 +68,11 @@ Result<host::Descriptor> lock_unchanged(const std::string& directory) {
 }
 
 Result<Owner> owner_in(host::Disk& disk, const std::string& directory) {
-  if (const auto restored = rpc::restored_from(disk, directory); !restored) {
+  if (const auto restored = server::restored_from(disk, directory); !restored) {
     return restored.error();
   }
   std::string line;
-  if (!host::read_line(disk, directory + "/" + rpc::second_cluster_file, line)) {
+  if (!host::read_line(disk, directory + "/" + server::second_cluster_file, line)) {
     return Error{directory +
                  " has founded a second cluster, and lacks the first one's store: take the backup "
                  "from another replica"};
@@ -89,18 +89,19 @@ Result<Owner> owner_in(host::Disk& disk, const std::string& directory) {
   value() >> owner.node.value;
   std::getline(value(), owner.cluster);
   if (owner.phase < 3 || owner.phase > 5 || owner.node.value == 0 ||
-      line != rpc::owner_line(owner.phase, owner.node, owner.cluster)) {
+      line != server::owner_line(owner.phase, owner.node, owner.cluster)) {
     return Error{directory + "/owner is damaged: it must be like `phase=5 node=1 cluster=quintet`"};
   }
   const std::error_code error = host::read_line(disk, directory + "/choices", owner.choices);
   if (error && error != std::errc::no_such_file_or_directory) {  // Raft has none
     return Error{"cannot read " + directory + "/choices: " + error.message(), error};
   }
-  auto founders = rpc::founders_by_step(disk, directory);
+  auto founders = server::founders_by_step(disk, directory);
   if (!founders) {
     return founders.error();
   }
-  owner.founders = founders->empty() ? rpc::first_founders(disk, directory) : std::move(*founders);
+  owner.founders =
+      founders->empty() ? server::first_founders(disk, directory) : std::move(*founders);
   return owner;
 }
 

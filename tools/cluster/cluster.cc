@@ -54,7 +54,7 @@ Result<> set_aside(const std::string& folder) {
 /// True if no replica has used the node's folder. If the folder is unreadable, the replica says so.
 bool lacks_data(const Plan& plan, NodeId node) {
   host::SystemDisk disk;
-  const Result<bool> has_data = rpc::has_replica_data(disk, data_folder(plan, node));
+  const Result<bool> has_data = server::has_replica_data(disk, data_folder(plan, node));
   return has_data && !*has_data;
 }
 
@@ -63,7 +63,7 @@ Result<> found_empty_folders(const Plan& plan) {
   host::SystemDisk disk;
   const std::vector<NodeId> founders = founders_company(plan, /*through_proxy=*/false).peers;
   for (const NodeId node : founders) {
-    Result<> founded = rpc::found_directory(disk, data_folder(plan, node), founders);
+    Result<> founded = server::found_directory(disk, data_folder(plan, node), founders);
     if (!founded && founded.error().code) {
       return founded;
     }
@@ -73,7 +73,7 @@ Result<> found_empty_folders(const Plan& plan) {
 
 }  // namespace
 
-Result<std::unique_ptr<Cluster>> Cluster::open(sockets::EventLoop& loop, host::ProcessGuard& guard,
+Result<std::unique_ptr<Cluster>> Cluster::open(host::EventLoop& loop, host::ProcessGuard& guard,
                                                host::Log& log, ClusterOptions options,
                                                Events events) {
   std::unique_ptr<Cluster> cluster{
@@ -84,7 +84,7 @@ Result<std::unique_ptr<Cluster>> Cluster::open(sockets::EventLoop& loop, host::P
   return cluster;
 }
 
-Cluster::Cluster(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+Cluster::Cluster(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
                  ClusterOptions options, Events events)
     : loop_(loop),
       guard_(guard),

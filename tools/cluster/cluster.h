@@ -43,7 +43,7 @@ class Cluster final : public FaultTarget {
   };
 
   /// Fails if a folder or port is not available.
-  static Result<std::unique_ptr<Cluster>> open(sockets::EventLoop& loop, host::ProcessGuard& guard,
+  static Result<std::unique_ptr<Cluster>> open(host::EventLoop& loop, host::ProcessGuard& guard,
                                                host::Log& log, ClusterOptions options,
                                                Events events);
   ~Cluster() override;  // kills all running replicas
@@ -77,7 +77,7 @@ class Cluster final : public FaultTarget {
   std::vector<NodeId> members() const override;
 
   std::uint32_t size() const override { return static_cast<std::uint32_t>(seats_.size()); }
-  sockets::EventLoop& loop() const { return loop_; }
+  host::EventLoop& loop() const { return loop_; }
   const Plan& plan() const { return options_.plan; }
   const ReplicaProcess& replica(NodeId node) const { return *seats_.at(node.value - 1)->process; }
   /// Null in phases 1 and 2, and without a proxy.
@@ -99,8 +99,8 @@ class Cluster final : public FaultTarget {
     Done when_left;              // set: forget it when it is down
   };
 
-  Cluster(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
-          ClusterOptions options, Events events);
+  Cluster(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log, ClusterOptions options,
+          Events events);
   Result<> prepare();
   Result<> prepare_data_folders() const;
   Result<> launch(NodeId node);
@@ -122,7 +122,7 @@ class Cluster final : public FaultTarget {
   void leave(NodeId node);
   std::uint16_t peer_port(NodeId from, NodeId to) const;
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   host::ProcessGuard& guard_;
   host::LogWriter log_;
   ClusterOptions options_;
@@ -131,8 +131,8 @@ class Cluster final : public FaultTarget {
   std::unique_ptr<FaultProxy> proxy_;
   std::vector<std::unique_ptr<Seat>> seats_;
   RollCall roll_call_;
-  sockets::Alarm start_timeout_;
-  sockets::Alarm stop_timeout_;
+  host::Alarm start_timeout_;
+  host::Alarm stop_timeout_;
   std::function<void()> stopped_;
   bool started_ = false;  // all were up once, or one has failed
   bool founded_ = false;  // all were up once, in this run or an earlier one in this folder

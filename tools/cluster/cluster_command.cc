@@ -244,7 +244,7 @@ int fail(const Settings& settings, const std::string& why) {
 /// The loop, the cluster and its control socket, from start to end.
 class Run {
  public:
-  Run(const Settings& settings, cluster::FolderState folder, sockets::EventLoop& loop,
+  Run(const Settings& settings, cluster::FolderState folder, host::EventLoop& loop,
       host::ProcessGuard& guard, host::Log& log)
       : settings_(settings), folder_(std::move(folder)), loop_(loop), guard_(guard), log_(log) {}
 
@@ -262,7 +262,7 @@ class Run {
 
   const Settings& settings_;
   const cluster::FolderState folder_;  // of a run by hand
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   host::ProcessGuard& guard_;
   host::Log& log_;
   std::unique_ptr<Cluster> cluster_;
@@ -479,11 +479,11 @@ int run(const Settings& settings) {
   }
   const auto guard =
       host::ProcessGuard::start(plan.dir + "/" + std::string{cluster::control_socket_name});
-  const auto opened = sockets::EventLoop::open();
+  const auto opened = host::EventLoop::open();
   if (!opened) {
     return fail(settings, opened.error().message);
   }
-  const std::unique_ptr<sockets::EventLoop>& loop = *opened;
+  const std::unique_ptr<host::EventLoop>& loop = *opened;
   if (!guard) {
     return fail(settings, guard.error().message);
   }

@@ -30,7 +30,7 @@ void on_page(evhttp_request* request, void* argument) {
 
 }  // namespace
 
-void ask_page(sockets::EventLoop& loop, const ReplicaProcess& replica, const char* path,
+void ask_page(host::EventLoop& loop, const ReplicaProcess& replica, const char* path,
               Duration timeout, OnPage answered) {
   const auto http = replica.addresses().find("http");
   const auto door = host::read_endpoint(http == replica.addresses().end() ? "off" : http->second);

@@ -14,7 +14,7 @@ using OnPage = std::function<void(int status, const std::string& body)>;
 inline constexpr int no_page = 0;
 
 /// Calls `answered` once. It does so at once if the replica is not ready or has no HTTP port.
-void ask_page(sockets::EventLoop& loop, const ReplicaProcess& replica, const char* path,
+void ask_page(host::EventLoop& loop, const ReplicaProcess& replica, const char* path,
               Duration timeout, OnPage answered);
 
 }  // namespace kv::cluster

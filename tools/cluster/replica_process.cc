@@ -93,7 +93,7 @@ std::string_view name_of(ReplicaProcess::State state) {
   return "?";
 }
 
-ReplicaProcess::ReplicaProcess(sockets::EventLoop& loop, host::ProcessGuard& guard, Events events)
+ReplicaProcess::ReplicaProcess(host::EventLoop& loop, host::ProcessGuard& guard, Events events)
     : loop_(loop), guard_(guard), events_(std::move(events)) {}
 
 ReplicaProcess::~ReplicaProcess() {

@@ -47,7 +47,7 @@ class ReplicaProcess {
     std::function<void(std::string_view bytes)> output{};
   };
 
-  ReplicaProcess(sockets::EventLoop& loop, host::ProcessGuard& guard, Events events);
+  ReplicaProcess(host::EventLoop& loop, host::ProcessGuard& guard, Events events);
   ReplicaProcess(const ReplicaProcess&) = delete;
   ReplicaProcess& operator=(const ReplicaProcess&) = delete;
   ~ReplicaProcess();  // kills it
@@ -77,7 +77,7 @@ class ReplicaProcess {
   bool signal_group(int number);
   std::string last_words() const;
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   host::ProcessGuard& guard_;
   Events events_;
   State state_ = State::down;
@@ -86,8 +86,8 @@ class ReplicaProcess {
   pid_t pid_ = 0;
   host::Descriptor process_;  // a pidfd
   host::Descriptor output_;
-  sockets::EventPointer process_event_;
-  sockets::EventPointer output_event_;
+  host::EventPointer process_event_;
+  host::EventPointer output_event_;
   std::string line_;
   std::string error_file_;
   off_t error_begin_ = 0;  // where the errors of the current process begin

@@ -67,7 +67,7 @@ std::optional<double> claim_of(std::string_view text, std::string_view role) {
   return plays || names(members, "role", role) ? std::optional{term} : std::nullopt;
 }
 
-void find_role(sockets::EventLoop& loop, const Cluster& cluster, const std::string& role,
+void find_role(host::EventLoop& loop, const Cluster& cluster, const std::string& role,
                Duration timeout, std::function<void(NodeId)> found) {
   const auto search =
       std::make_shared<Search>(Search{.role = role, .found = std::move(found), .open = 1});

@@ -23,7 +23,7 @@ std::optional<double> claim_of(std::string_view json, std::string_view role);
 
 /// Calls `found` once, when all replicas have answered or `timeout` has ended; with 0 if no
 /// replica has the role.
-void find_role(sockets::EventLoop& loop, const Cluster& cluster, const std::string& role,
+void find_role(host::EventLoop& loop, const Cluster& cluster, const std::string& role,
                Duration timeout, std::function<void(NodeId)> found);
 
 }  // namespace kv::cluster

@@ -17,7 +17,7 @@ constexpr Duration page_timeout = std::chrono::seconds{1};
 
 }  // namespace
 
-RollCall::RollCall(sockets::EventLoop& loop, Replicas replicas)
+RollCall::RollCall(host::EventLoop& loop, Replicas replicas)
     : loop_(loop),
       replicas_(std::move(replicas)),
       round_(loop, [this] { ask_all(); }),

@@ -19,7 +19,7 @@ class RollCall {
 
   using Replicas = std::function<const ReplicaProcess&(NodeId)>;
 
-  RollCall(sockets::EventLoop& loop, Replicas replicas);
+  RollCall(host::EventLoop& loop, Replicas replicas);
   RollCall(const RollCall&) = delete;
   RollCall& operator=(const RollCall&) = delete;
 
@@ -38,10 +38,10 @@ class RollCall {
   void on_page(NodeId node, int status);
   void conclude();
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   const Replicas replicas_;
-  sockets::Alarm round_;
-  sockets::Alarm timeout_;
+  host::Alarm round_;
+  host::Alarm timeout_;
   std::vector<Awaited> awaited_;
   Done done_;
 };

@@ -103,7 +103,7 @@ std::string start_failure_by_hand(std::string_view why, const Plan& plan,
 }
 
 std::string advice_on_cluster_in(const std::string& dir, std::string_view usual_advice) {
-  const Result<sockets::Descriptor> socket = connect_control(dir);
+  const Result<host::Descriptor> socket = connect_control(dir);
   const pid_t suspended = socket ? suspended_process_at(*socket) : 0;
   if (suspended == 0) {
     return std::string{usual_advice};

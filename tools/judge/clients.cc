@@ -36,7 +36,7 @@ std::uint64_t number_of_datum(const std::string& text) {
 
 /// Stores the answer's result in `operation`. If the answer is malformed, the error's text has no
 /// subject ("needs a value"), because the caller puts "line N of the output" before it.
-Result<> take_result(const maelstrom::Message& answer, sim::Operation& operation) {
+Result<> take_result(const maelstrom::Message& answer, checker::Operation& operation) {
   const std::string ok = std::string{maelstrom::type_of(operation.verb)} + "_ok";
   if (answer.type() == "error") {
     operation.result = maelstrom::status_of_error(operation.verb, answer.number("code"));
@@ -173,7 +173,7 @@ Request* Clients::begin_alone(Duration now, NodeId node, Verb verb) {
                                     : swap_of_latest());
 }
 
-sim::Operation Clients::swap_of_latest() {
+checker::Operation Clients::swap_of_latest() {
   const auto seen = last_seen_.find(latest_key());
   return {.verb = Verb::compare_and_set,
           .key = latest_key(),
@@ -185,14 +185,14 @@ std::string Clients::latest_key() const {
   return std::to_string(written_.empty() ? first_key_ : written_.back());
 }
 
-Request* Clients::begin_once(Duration now, NodeId node, sim::Operation operation) {
+Request* Clients::begin_once(Duration now, NodeId node, checker::Operation operation) {
   Client once{.node = node, .name = ++names_};
   return &begin(now, once, std::move(operation));
 }
 
-Request& Clients::begin(Duration now, Client& client, sim::Operation operation) {
+Request& Clients::begin(Duration now, Client& client, checker::Operation operation) {
   operation.client = client.name;
-  operation.call = sim::HistoryTime{now};
+  operation.call = checker::HistoryTime{now};
   Request& request = requests_.emplace_back(
       Request{.operation = std::move(operation), .msg_id = ++client.sent, .node = client.node});
   client.open = open_[{client.name, request.msg_id}] = &request;
@@ -207,13 +207,13 @@ Result<Request*> Clients::take_answer(Duration now, NodeId from, const maelstrom
     return static_cast<Request*>(nullptr);
   }
   Request& request = *open.mapped();
-  sim::Operation& operation = request.operation;
+  checker::Operation& operation = request.operation;
   if (const Result<> taken = take_result(answer, operation); !taken) {
     return taken.error();
   }
   request.answered_by = from;
   operation.returned =
-      operation.result == Status::unknown ? sim::never_returned : sim::HistoryTime{now};
+      operation.result == Status::unknown ? checker::never_returned : checker::HistoryTime{now};
   learn(operation);
   last_success_ = operation.result == Status::ok ? now : last_success_;
   if (const auto client = std::ranges::find(clients_, &request, &Client::open);
@@ -234,7 +234,7 @@ void Clients::end_request(Client& client, Duration now, bool has_failed) {
   }
 }
 
-sim::Operation Clients::draw(Habit habit) {
+checker::Operation Clients::draw(Habit habit) {
   if (is_reviewing()) {
     unread_.push_back(std::move(unread_.front()));
     unread_.pop_front();
@@ -246,7 +246,7 @@ sim::Operation Clients::draw(Habit habit) {
   if (habit == Habit::reads || random_.chance(habit == Habit::writes ? 0.1 : 0.3)) {
     return {.verb = Verb::get, .key = std::to_string(key_to_read())};
   }
-  sim::Operation write = draw_put();
+  checker::Operation write = draw_put();
   const auto seen = last_seen_.find(write.key);
   const bool may_succeed = seen != last_seen_.end() && random_.chance(0.8);
   if (write.value != "0" && random_.chance(may_succeed ? 0.4 : 0.25)) {
@@ -257,7 +257,7 @@ sim::Operation Clients::draw(Habit habit) {
   return write;
 }
 
-sim::Operation Clients::draw_put() {
+checker::Operation Clients::draw_put() {
   if (!keeps_keys_ && ++puts_ % puts_per_zero == 0) {
     return {.verb = Verb::put, .key = take_own_key(), .value = "0"};
   }
@@ -288,7 +288,7 @@ std::string Clients::take_own_key() {
 /// a cas that expects 0. That catches a program which mistakes 0 for an absent key.
 ///
 /// The client first reads its key. Every run writes that key, so the read finds any old data.
-sim::Operation Clients::next_swap() {
+checker::Operation Clients::next_swap() {
   if (!has_read_swapped_key_) {
     return {.verb = Verb::get, .key = std::string{swapped_key}};
   }
@@ -309,7 +309,7 @@ std::uint64_t Clients::key_to_read() {
   return written_[written_.size() - 1 - random_.below(std::min(latest, written_.size()))];
 }
 
-void Clients::learn(const sim::Operation& operation) {
+void Clients::learn(const checker::Operation& operation) {
   // Remember the value, so that a later cas can expect it. A buggy program may return any text, but
   // the clients send only numbers.
   if (operation.result == Status::ok && wire::integer_of<std::uint64_t>(operation.value)) {
@@ -337,7 +337,7 @@ void Clients::begin_review(std::uint64_t keys) {
   }
 }
 
-std::vector<sim::Operation> Clients::history() const {
+std::vector<checker::Operation> Clients::history() const {
   return transformed(requests_, &Request::operation);
 }
 

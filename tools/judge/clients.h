@@ -30,7 +30,7 @@
 namespace kv::judge {
 
 struct Request {
-  sim::Operation operation;  // the operation's times count from the start of the run
+  checker::Operation operation;  // the operation's times count from the start of the run
   std::int64_t msg_id = 0;
   NodeId node;
   NodeId answered_by{};  // 0: there is no answer yet
@@ -111,7 +111,7 @@ class Clients {
   std::size_t unread_keys() const { return unread_.size(); }
 
   const std::deque<Request>& requests() const { return requests_; }
-  std::vector<sim::Operation> history() const;
+  std::vector<checker::Operation> history() const;
 
  private:
   enum class Habit : std::uint8_t {
@@ -131,19 +131,19 @@ class Clients {
     Duration since{};  // when the open request was sent, or when the next one is due
   };
 
-  Request& begin(Duration now, Client& client, sim::Operation operation);
-  Request* begin_once(Duration now, NodeId node, sim::Operation operation);
+  Request& begin(Duration now, Client& client, checker::Operation operation);
+  Request* begin_once(Duration now, NodeId node, checker::Operation operation);
   void give_up(Client& client, Duration now);
   void end_request(Client& client, Duration now, bool has_failed);
-  sim::Operation draw(Habit habit);
-  sim::Operation draw_put();
+  checker::Operation draw(Habit habit);
+  checker::Operation draw_put();
   std::string take_value() { return std::to_string(next_value_++); }
   std::string take_own_key();
-  sim::Operation next_swap();
-  sim::Operation swap_of_latest();
+  checker::Operation next_swap();
+  checker::Operation swap_of_latest();
   std::string latest_key() const;
   std::uint64_t key_to_read();
-  void learn(const sim::Operation& operation);
+  void learn(const checker::Operation& operation);
 
   const std::uint32_t nodes_;
   Random random_;

@@ -207,9 +207,9 @@ int run(const Settings& settings) {
   if (!done) {
     return fail(done.error());
   }
-  return verdict.kind == sim::Verdict::linearizable       ? 0
-         : verdict.kind == sim::Verdict::not_linearizable ? 1
-                                                          : exit_cannot_tell;
+  return verdict.kind == checker::Verdict::linearizable       ? 0
+         : verdict.kind == checker::Verdict::not_linearizable ? 1
+                                                              : exit_cannot_tell;
 }
 
 /// Calls `play` with new seeds until it returns an exit status other than 0. The folder keeps the

@@ -47,7 +47,7 @@ bool is_a_success(const maelstrom::Message& answer) {
 
 class JudgedRun {
  public:
-  JudgedRun(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+  JudgedRun(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
             const RunOptions& options)
       : loop_(loop),
         options_(options),
@@ -105,7 +105,7 @@ class JudgedRun {
   std::uint64_t give(NodeId to, const maelstrom::Message& message);
   void arrive(const Router::Letter& letter);
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   const RunOptions& options_;
   const sim::Interrupts interrupts_;
   Random random_;
@@ -119,7 +119,7 @@ class JudgedRun {
   Clients clients_;
   RoundPlayer rounds_;
   std::optional<TestPlayer> test_;
-  sockets::Alarm tick_;
+  host::Alarm tick_;
   std::uint64_t peer_messages_ = 0;
   std::uint64_t peer_bytes_ = 0;
 
@@ -469,7 +469,7 @@ void JudgedRun::arrive(const Router::Letter& letter) {
 
 }  // namespace
 
-Record run_judged(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+Record run_judged(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
                   const RunOptions& options) {
   return JudgedRun{loop, guard, log, options}.play();
 }

@@ -43,7 +43,7 @@ inline constexpr Duration read_back_max = std::chrono::seconds{15};
 
 /// Plays one run. The run ends early after a wrong answer, a failure of a node, or a signal. No
 /// node's process is left when this returns.
-Record run_judged(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+Record run_judged(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
                   const RunOptions& options);
 
 }  // namespace kv::judge

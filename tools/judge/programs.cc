@@ -39,7 +39,7 @@ std::string with_signal_name(const std::string& how) {
 
 }  // namespace
 
-Programs::Programs(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+Programs::Programs(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
                    cluster::FaultyLinks& links, Options options, Events events)
     : loop_(loop),
       log_(log),

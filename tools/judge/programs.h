@@ -61,7 +61,7 @@ class Programs final : public cluster::FaultTarget {
     std::function<void()> wiped = [] {};
   };
 
-  Programs(sockets::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
+  Programs(host::EventLoop& loop, host::ProcessGuard& guard, host::Log& log,
            cluster::FaultyLinks& links, Options options, Events events);
   ~Programs() override;  // kills the nodes
 
@@ -104,7 +104,7 @@ class Programs final : public cluster::FaultTarget {
   struct Node {
     NodeId id;
     std::unique_ptr<cluster::ReplicaProcess> process;
-    std::unique_ptr<bufferevent, sockets::Release<bufferevent_free>> input;
+    std::unique_ptr<bufferevent, host::Release<bufferevent_free>> input;
     ErrorFile errors;
     bool starts_again = false;
     bool is_ready = false;
@@ -131,7 +131,7 @@ class Programs final : public cluster::FaultTarget {
   std::string keep_bad_line(std::string_view line) const;
   void fail(std::string why);
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   host::LogWriter log_;
   cluster::FaultyLinks& links_;
   const Options options_;

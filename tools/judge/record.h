@@ -70,8 +70,8 @@ struct Record {
   /// no pre-votes.
   bool has_chosen_leader = false;
 
-  Instant instant_of(sim::HistoryTime time) const {
-    return time == sim::never_returned
+  Instant instant_of(checker::HistoryTime time) const {
+    return time == checker::never_returned
                ? never
                : began + std::chrono::duration_cast<Duration>(time.time_since_epoch());
   }

@@ -9,7 +9,7 @@
 
 namespace kv::judge {
 
-Router::Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive)
+Router::Router(host::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive)
     : random_(random),
       network_(calm, random_.fork()),
       arrive_(std::move(arrive)),

@@ -32,7 +32,7 @@ class Router final : public cluster::FaultyLinks {
   };
 
   /// The router calls `arrive` to deliver a message, but never during send().
-  Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
+  Router(host::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
 
   void send(Letter letter);
   /// Call this when the node has answered a client's request, other than with a refusal.
@@ -84,7 +84,7 @@ class Router final : public cluster::FaultyLinks {
   std::size_t under_way_bytes_ = 0;
   std::deque<sim::Link> latest_;  // the links of the latest messages that the network has let pass
   std::deque<NodeId> served_;     // the senders of the latest answers
-  sockets::Alarm alarm_;
+  host::Alarm alarm_;
 };
 
 }  // namespace kv::judge

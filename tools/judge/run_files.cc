@@ -42,7 +42,7 @@ bool is_request(const LoggedMessage& message) {
   return message.type == "read" || message.type == "write" || message.type == "cas";
 }
 
-std::string question_of(const sim::Operation& operation) {
+std::string question_of(const checker::Operation& operation) {
   return fmt::format("{} key {}{}{}", maelstrom::type_of(operation.verb), operation.key,
                      operation.expected.empty() ? "" : " from " + operation.expected,
                      operation.verb == Verb::get ? "" : " to " + operation.value);
@@ -52,7 +52,7 @@ std::string question_of(const sim::Operation& operation) {
 /// opposite direction. After the client's answer, it chooses only messages that carry the write to
 /// a node which has not received the write yet.
 void choose_carriers(const Record& record, const Request& request, Instant end, Chosen& chosen) {
-  const sim::Operation& operation = request.operation;
+  const checker::Operation& operation = request.operation;
   const std::optional<std::size_t> index =
       record.carried.index_of(operation.client, request.msg_id);
   const bool is_read = operation.verb == Verb::get;
@@ -106,7 +106,7 @@ void choose_context(const Record& record, Instant begin, Instant end, Chosen& ch
 }
 
 void choose_operation(const Request& request, bool is_wrong, Chosen& chosen) {
-  const sim::Operation& operation = request.operation;
+  const checker::Operation& operation = request.operation;
   const std::string client = client_name(operation.client);
   const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
   chosen[request.request_message] = client + ": " + question_of(operation);
@@ -146,7 +146,7 @@ std::string history_text(const Record& record) {
       more += fmt::format(R"(,"wall_ns":{})",
                           std::chrono::nanoseconds{record.began_at.time_since_epoch()}.count());
     }
-    sim::append_json(text, request.operation);
+    checker::append_json(text, request.operation);
     text.insert(text.size() - std::string_view{"}\n"}.size(), more);
   }
   return text;

@@ -84,7 +84,7 @@ Result<Record> play_in_folder(const RunOptions& options) {
   if (!guard) {
     return guard.error();
   }
-  const auto loop = sockets::EventLoop::open();
+  const auto loop = host::EventLoop::open();
   if (!loop) {
     return loop.error();
   }
@@ -110,7 +110,7 @@ Result<std::string> write_run_files(const Programs::Options& programs, const Rec
   if (written && verdict.wrong != nullptr) {
     written = append_to(dir / logs::proof_steps_file, proof_steps_text(record, verdict));
   }
-  if (written && verdict.kind == sim::Verdict::cannot_tell) {
+  if (written && verdict.kind == checker::Verdict::cannot_tell) {
     written = append_to(dir / "cluster.log", doubt_line(verdict));
   }
   const fs::path report = dir / (record.requests.empty() ? "report.txt" : "report.html");

@@ -17,7 +17,7 @@ namespace {
 
 /// The judge also checks the history between two rounds of faults, only so that a failed run can
 /// end early. That check has a low limit of steps, because no messages are delivered while it runs.
-constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
+constexpr checker::CheckLimits quick_check{.steps_max = 500'000};
 
 Successes successes_since(const Record& record, Instant since) {
   Successes counts;
@@ -105,7 +105,7 @@ std::string tried_text(const Record& record) {
 }
 
 std::string wrong_answer_text(const Request& request) {
-  const sim::Operation& operation = request.operation;
+  const checker::Operation& operation = request.operation;
   const std::string answer = operation.result == Status::not_found  ? "\"no such key\""
                              : operation.result == Status::conflict ? "\"another value\""
                              : operation.verb == Verb::get ? excerpt_of(operation.value, 40)
@@ -114,21 +114,21 @@ std::string wrong_answer_text(const Request& request) {
                      maelstrom::type_of(operation.verb), operation.key, answer);
 }
 
-Verdict refutation(const Record& record, const std::vector<sim::Operation>& history,
-                   const std::vector<sim::Operation>& counterexample,
+Verdict refutation(const Record& record, const std::vector<checker::Operation>& history,
+                   const std::vector<checker::Operation>& counterexample,
                    const std::string& history_file) {
-  const sim::Proof proof = sim::prove(
+  const checker::Proof proof = checker::prove(
       history, counterexample,
       [&](std::size_t index) {
-        const sim::Operation& operation = history[index];
-        return sim::Citation{
+        const checker::Operation& operation = history[index];
+        return checker::Citation{
             history_file, index + 1,
             client_name(operation.client) + " at " + node_name(record.requests[index].node),
             operation.call, operation.returned};
       },
-      sim::ProofTimes::seconds);
-  Verdict verdict{.kind = sim::Verdict::not_linearizable, .sentence = {}, .proof = proof.text};
-  for (const sim::Operation& operation : proof.operations) {
+      checker::ProofTimes::seconds);
+  Verdict verdict{.kind = checker::Verdict::not_linearizable, .sentence = {}, .proof = proof.text};
+  for (const checker::Operation& operation : proof.operations) {
     verdict.witnesses.push_back(
         &*std::ranges::find(record.requests, operation, &Request::operation));
   }
@@ -147,16 +147,16 @@ Verdict refutation(const Record& record, const std::vector<sim::Operation>& hist
 
 }  // namespace
 
-void Successes::add(const sim::Operation& operation) {
+void Successes::add(const checker::Operation& operation) {
   if (operation.result == Status::ok) {
     ++(operation.verb == Verb::get ? reads : operation.verb == Verb::put ? writes : swaps);
   }
 }
 
 Verdict verdict_of_answers(const Record& record, const std::string& history_file) {
-  const std::vector<sim::Operation> history = transformed(record.requests, &Request::operation);
-  const sim::CheckResult result = sim::check_history(history);
-  if (result.verdict == sim::Verdict::not_linearizable) {
+  const std::vector<checker::Operation> history = transformed(record.requests, &Request::operation);
+  const checker::CheckResult result = checker::check_history(history);
+  if (result.verdict == checker::Verdict::not_linearizable) {
     Verdict verdict = refutation(record, history, result.counterexample, history_file);
     verdict.proof += record.failure ? "Also, " + record.failure->message + "\n" : "";
     return verdict;
@@ -164,12 +164,12 @@ Verdict verdict_of_answers(const Record& record, const std::string& history_file
   if (record.failure) {
     return {.sentence = cannot_tell_words + record.failure->message};
   }
-  if (result.verdict == sim::Verdict::cannot_tell) {
+  if (result.verdict == checker::Verdict::cannot_tell) {
     return {.sentence = cannot_tell_words + result.why + "."};
   }
   const auto answers = std::ranges::count_if(
-      history, [](const sim::Operation& each) { return each.result <= Status::conflict; });
-  return {.kind = sim::Verdict::linearizable,
+      history, [](const checker::Operation& each) { return each.result <= Status::conflict; });
+  return {.kind = checker::Verdict::linearizable,
           .sentence = fmt::format(
               "Linearizable: one order of the operations explains all {} answers of this run.",
               answers)};
@@ -177,7 +177,7 @@ Verdict verdict_of_answers(const Record& record, const std::string& history_file
 
 Verdict verdict_of(const Record& record, const std::string& history_file) {
   Verdict verdict = verdict_of_answers(record, history_file);
-  if (verdict.kind != sim::Verdict::linearizable) {
+  if (verdict.kind != checker::Verdict::linearizable) {
     return verdict;
   }
   if (const Result<> enough = check_successes(record); !enough) {
@@ -191,13 +191,13 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
 std::string details_text(const Record& record, const Verdict& verdict) {
   const bool tells_old_data = !record.old_data.empty() && verdict.wrong == nullptr;
   return (tells_old_data ? record.old_data + "\n" : "") + verdict.proof + record.findings +
-         (verdict.kind == sim::Verdict::linearizable ? "" : record.unchecked_rules) +
+         (verdict.kind == checker::Verdict::linearizable ? "" : record.unchecked_rules) +
          record.remarks;
 }
 
 bool is_refuted(const Clients& clients) {
-  return sim::check_history(clients.history(), quick_check).verdict ==
-         sim::Verdict::not_linearizable;
+  return checker::check_history(clients.history(), quick_check).verdict ==
+         checker::Verdict::not_linearizable;
 }
 
 }  // namespace kv::judge

@@ -26,14 +26,14 @@ struct Successes {
   std::size_t swaps = 0;
   std::size_t reads = 0;
 
-  void add(const sim::Operation& operation);
+  void add(const checker::Operation& operation);
   bool are_enough() const {
     return writes >= writes_min && reads >= reads_min && swaps >= swaps_min;
   }
 };
 
 struct Verdict {
-  sim::Verdict kind = sim::Verdict::cannot_tell;
+  checker::Verdict kind = checker::Verdict::cannot_tell;
   std::string sentence;
   std::string proof{};                      // the lines that follow the sentence
   std::vector<const Request*> witnesses{};  // the operations that together prove a wrong answer

@@ -57,7 +57,7 @@ class FactFinder {
   bool is_lost(std::string_view value) const;
   bool any_node_ever(StateTest test, std::string_view value) const;
 
-  std::vector<sim::Operation> operations() const;
+  std::vector<checker::Operation> operations() const;
   Words values(ValueTest test) const;
   Words nodes(const std::function<bool(const ReplicaState&)>& test) const;
   Words count_lines(std::string_view fields) const;
@@ -128,15 +128,15 @@ bool FactFinder::any_node_ever(StateTest test, std::string_view value) const {
   });
 }
 
-std::vector<sim::Operation> FactFinder::operations() const {
-  std::vector<sim::Operation> history = run_.history;
-  std::ranges::stable_sort(history, {}, &sim::Operation::call);
+std::vector<checker::Operation> FactFinder::operations() const {
+  std::vector<checker::Operation> history = run_.history;
+  std::ranges::stable_sort(history, {}, &checker::Operation::call);
   return history;
 }
 
 Words FactFinder::values(ValueTest test) const {
   Words found;
-  for (const sim::Operation& operation : operations()) {
+  for (const checker::Operation& operation : operations()) {
     if (operation.verb == Verb::put && (this->*test)(operation.value)) {
       found.push_back(operation.value);
     }

@@ -43,7 +43,7 @@ struct StateChange {
 
 struct LessonRun {
   std::vector<logs::TimedLine> lines;  // in the order of their times
-  std::vector<sim::Operation> history;
+  std::vector<checker::Operation> history;
   std::vector<StateChange> changes{};             // empty in phases 1 and 2
   std::optional<std::string> broken_invariant{};  // the first one; the run has continued after it
   std::map<std::uint64_t, std::string> proposals{};  // the value of each accept, by message number

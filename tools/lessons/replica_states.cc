@@ -59,7 +59,7 @@ std::set<std::uint64_t> indexes_in(const States& states) {
 /// If all operations have the same key, the entries show only their values.
 void shorten_entries(const LessonRun& run, States& states) {
   const std::string key = run.history.empty() ? "" : run.history.front().key;
-  if (std::cmp_less(std::ranges::count(run.history, key, &sim::Operation::key),
+  if (std::cmp_less(std::ranges::count(run.history, key, &checker::Operation::key),
                     run.history.size())) {
     return;
   }
@@ -134,7 +134,7 @@ std::string two_stores(const LessonRun& run) {
   return {};
 }
 
-std::string answered_text(const sim::Operation& operation) {
+std::string answered_text(const checker::Operation& operation) {
   return fmt::format("{} {}{} got {}", in_capitals(name_of(operation.verb)), operation.key,
                      operation.verb == Verb::put ? " " + operation.value : "",
                      result_text(operation));
@@ -143,12 +143,12 @@ std::string answered_text(const sim::Operation& operation) {
 /// The checker's counterexample leaves out answers that its proof does not need, so the history has
 /// the words.
 std::string impossible_answers(const LessonRun& run) {
-  const sim::CheckResult result = sim::check_history(run.history);
-  const auto text_of_own = [&run](const sim::Operation& operation) {
-    const auto own = std::ranges::find(run.history, operation.client, &sim::Operation::client);
+  const checker::CheckResult result = checker::check_history(run.history);
+  const auto text_of_own = [&run](const checker::Operation& operation) {
+    const auto own = std::ranges::find(run.history, operation.client, &checker::Operation::client);
     return answered_text(own == run.history.end() ? operation : *own);
   };
-  return result.verdict != sim::Verdict::not_linearizable
+  return result.verdict != checker::Verdict::not_linearizable
              ? ""
              : "No single store could give these answers: " +
                    joined(transformed(result.counterexample, text_of_own), "; ") + ".";
@@ -187,7 +187,7 @@ States states_before(const LessonRun& run, logs::Micros before) {
   return states;
 }
 
-std::string result_text(const sim::Operation& operation) {
+std::string result_text(const checker::Operation& operation) {
   if (is_unknown(operation)) {
     return "no result";
   }

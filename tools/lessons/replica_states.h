@@ -14,7 +14,7 @@ using States = std::map<std::uint32_t, ReplicaState>;  // by node
 States states_before(const LessonRun& run, logs::Micros before);
 
 /// What the client got: "OK", a GET's value, or "no result" if the outcome is unknown.
-std::string result_text(const sim::Operation& operation);
+std::string result_text(const checker::Operation& operation);
 
 /// A table of the logs, locks and stores just before that time. Equal replicas share a row.
 std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros before);

@@ -46,7 +46,7 @@ struct Settings {
   std::uint64_t watched_pid = 0;
   std::string progress = "auto";
   std::string skew = "even";
-  sockets::ClientAccessFlags access;
+  client::ClientAccessFlags access;
 };
 
 Result<double> read_seconds(std::string_view text) {
@@ -195,7 +195,7 @@ void declare_rest(host::Flags& flags, Settings& settings) {
   flags.add("--watch", settings.watched_pid, {0, INT32_MAX},
             "the server's process: report its memory and processor time");
   flags.show_first({"--target", "--clients", "--seconds", "--gets", "--keys", "--history"});
-  sockets::add_client_access_flags(flags, settings.access);
+  client::add_client_access_flags(flags, settings.access);
   flags.finally([&settings] { return complete_settings(settings); });
   flags.finally([&settings] { return check_access(settings); });
 }
@@ -332,7 +332,7 @@ int bench_command(int argc, const char* const* argv) {
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  auto access = sockets::ClientAccess::read(settings.access);
+  auto access = client::ClientAccess::read(settings.access);
   if (!access) {
     return fail(access.error().message);
   }

@@ -43,7 +43,7 @@ struct Plan {
   /// Called regularly with the results so far.
   std::function<void(const Outcome&)> progress;
 
-  sockets::ClientAccess access = {};  // for TCP and RPC
+  client::ClientAccess access = {};  // for TCP and RPC
 };
 
 /// For the mix of `plan`, from now on.

@@ -18,8 +18,8 @@ constexpr Nanoseconds pause_step = std::chrono::milliseconds{10};
 constexpr std::uint32_t pause_steps_max = 10;
 constexpr std::size_t history_chunk_bytes = 256 * 1024;
 
-sim::HistoryTime history_time(Moment moment) {
-  return sim::HistoryTime{moment.time_since_epoch()};
+checker::HistoryTime history_time(Moment moment) {
+  return checker::HistoryTime{moment.time_since_epoch()};
 }
 
 bool was_executed(Status status) {
@@ -51,8 +51,8 @@ Result<> HistoryFile::open(const std::string& path) {
   return {};
 }
 
-void HistoryFile::add(const sim::Operation& operation, const std::string& id) {
-  sim::append_json(pending_, operation);
+void HistoryFile::add(const checker::Operation& operation, const std::string& id) {
+  checker::append_json(pending_, operation);
   std::string more;
   if (!id.empty()) {
     more += ",\"id\":\"" + id + "\"";
@@ -252,7 +252,7 @@ Result<> RecordLoad::open_socket(Client& client) {
   event.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
   event.data.u32 = index_of(client);
   if (epoll_ctl(epoll_.number(), EPOLL_CTL_ADD, client.driver.socket().number(), &event) != 0) {
-    return sockets::socket_error(errno);
+    return client::socket_error(errno);
   }
   return {};
 }
@@ -267,7 +267,7 @@ void RecordLoad::on_ready(Client& client, std::uint32_t events) {
   const Moment now = Clock::now();
   if (client.step == Step::connecting) {
     if ((events & (EPOLLERR | EPOLLHUP)) != 0 ||
-        sockets::connection_error(client.driver.socket()) != 0) {
+        client::connection_error(client.driver.socket()) != 0) {
       return fail_attempt(client, "cannot connect", now);
     }
     if ((events & EPOLLOUT) == 0) {

@@ -36,7 +36,7 @@ class HistoryFile {
  public:
   /// Creates the file.
   Result<> open(const std::string& path);
-  void add(const sim::Operation& operation, const std::string& id);
+  void add(const checker::Operation& operation, const std::string& id);
   /// False if some of it could not be written.
   bool close();
 

@@ -17,7 +17,7 @@ Trial::Trial(const TrialMix& mix, std::uint64_t client)
   check(mix.keys > 0 && mix.gets_percent + mix.deletes_percent + mix.swaps_percent <= 100);
 }
 
-void Trial::begin(sim::HistoryTime now) {
+void Trial::begin(checker::HistoryTime now) {
   const std::uint64_t key = keys_.draw(random_);
   const std::uint64_t drawn = random_.below(100);
   const unsigned deletes = mix_.gets_percent + mix_.deletes_percent;
@@ -32,11 +32,11 @@ void Trial::begin(sim::HistoryTime now) {
   }
 }
 
-void Trial::begin_read(sim::HistoryTime now, std::uint64_t key) {
+void Trial::begin_read(checker::HistoryTime now, std::uint64_t key) {
   start(Verb::get, key, now);
 }
 
-void Trial::start(Verb verb, std::uint64_t key, sim::HistoryTime now) {
+void Trial::start(Verb verb, std::uint64_t key, checker::HistoryTime now) {
   ++sequence_;
   in_doubt_ = false;
   settled_ = false;
@@ -124,9 +124,9 @@ Trial::Next Trial::settle(Status status) {
   return Next::over;
 }
 
-const sim::Operation& Trial::end(sim::HistoryTime now) {
+const checker::Operation& Trial::end(checker::HistoryTime now) {
   check(settled_);
-  operation_.returned = operation_.result == Status::unknown ? sim::never_returned : now;
+  operation_.returned = operation_.result == Status::unknown ? checker::never_returned : now;
   return operation_;
 }
 

@@ -34,9 +34,9 @@ class Trial {
   Trial(const TrialMix& mix, std::uint64_t client);
 
   /// Draws the next operation, which starts at `now`.
-  void begin(sim::HistoryTime now);
+  void begin(checker::HistoryTime now);
   /// The same, but a read of this key.
-  void begin_read(sim::HistoryTime now, std::uint64_t key);
+  void begin_read(checker::HistoryTime now, std::uint64_t key);
 
   /// The same for each attempt in one session.
   const Command& command() const { return command_; }
@@ -54,14 +54,14 @@ class Trial {
   void give_up();
 
   /// Call it after `over` or give_up(), with that time. Unknown operations have no return.
-  const sim::Operation& end(sim::HistoryTime now);
+  const checker::Operation& end(checker::HistoryTime now);
 
   /// The ID in the request line and the logs; empty without IDs.
   std::string id() const;
   Status result() const { return operation_.result; }
 
  private:
-  void start(Verb verb, std::uint64_t key, sim::HistoryTime now);
+  void start(Verb verb, std::uint64_t key, checker::HistoryTime now);
   void set_origin();
   std::string unique_value();
   void remember_value(const wire::LineAnswer& answer);
@@ -75,7 +75,7 @@ class Trial {
   std::uint64_t sequence_ = 0;
   std::uint64_t sessions_ = 1;
   std::string last_value_;  // the expected value for a compare-and-set
-  sim::Operation operation_;
+  checker::Operation operation_;
   Command command_;
   bool in_doubt_ = false;  // an attempt may have been executed
   bool settled_ = false;

@@ -19,8 +19,8 @@ constexpr Micros slewed_max = 10'000;
 /// tag.
 constexpr std::size_t run_bytes = std::string_view{"-120000-x9qap"}.size();
 
-sim::HistoryTime history_time(Micros at) {
-  return sim::HistoryTime{std::chrono::microseconds{at}};
+checker::HistoryTime history_time(Micros at) {
+  return checker::HistoryTime{std::chrono::microseconds{at}};
 }
 
 /// Like find_field() for each of `names`, but faster, because it reads `fields` only once.
@@ -47,9 +47,9 @@ void assign_unquoted(std::string& text, std::optional<std::string_view> value) {
 
 }  // namespace
 
-void widen_to_clock_grain(sim::Operation& operation) {
+void widen_to_clock_grain(checker::Operation& operation) {
   operation.call -= clock_grain;
-  if (operation.returned != sim::never_returned) {
+  if (operation.returned != checker::never_returned) {
     operation.returned += clock_grain;
   }
 }
@@ -78,7 +78,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_v
   open.client = last_client_;
   open.operation.client = asking.number;
   open.operation.call = history_time(at);
-  open.operation.returned = sim::never_returned;
+  open.operation.returned = checker::never_returned;
   open.operation.result = Status::unknown;
   const auto [op, verb_name, key, value, old, value_bytes, old_bytes] =
       find_fields(fields, {"op", "verb", "key", "value", "old", "value_bytes", "old_bytes"});

@@ -17,9 +17,9 @@
 namespace kv::logs {
 
 struct ClientOperation {
-  sim::Operation operation;  // with the log's times, in whole microseconds
-  bool known = true;         // false if the log has only the length of a value, and not the value
-  std::size_t source = 0;    // the `source` that ClientLog::line() got with the request line
+  checker::Operation operation;  // with the log's times, in whole microseconds
+  bool known = true;       // false if the log has only the length of a value, and not the value
+  std::size_t source = 0;  // the `source` that ClientLog::line() got with the request line
   /// The number of the log line with the result, or of the request line if there is no result.
   std::uint64_t line = 0;
   std::string_view client;  // the client's name; valid as long as the ClientLog
@@ -31,7 +31,7 @@ inline constexpr std::chrono::microseconds clock_grain{2};
 
 /// Prepares an operation from a log for the checker. The order of events within one microsecond is
 /// unknown, so the operation is extended by `clock_grain` at both ends.
-void widen_to_clock_grain(sim::Operation& operation);
+void widen_to_clock_grain(checker::Operation& operation);
 
 /// Matches the request line and the result line of each operation. Lines may come in any order,
 /// since logs get rotated, merged and sorted. Memory grows with the unmatched lines, up to

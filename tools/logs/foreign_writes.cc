@@ -56,7 +56,7 @@ class HighestSoFar {
 
 }  // namespace
 
-std::vector<const ForeignWrite*> explanations_of(const std::vector<sim::Operation>& history,
+std::vector<const ForeignWrite*> explanations_of(const std::vector<checker::Operation>& history,
                                                  const std::vector<ForeignWrite>& writes) {
   HighestSoFar<ForeignWrite> storing;
   HighestSoFar<ForeignWrite> erasing;
@@ -68,9 +68,9 @@ std::vector<const ForeignWrite*> explanations_of(const std::vector<sim::Operatio
       erasing.add(write.key, {write.visible_from, write.done_at, &write});
     }
   }
-  HighestSoFar<sim::Operation> puts;
-  for (const sim::Operation& put : history) {
-    if (sim::overwrites(put) && put.result == Status::ok) {
+  HighestSoFar<checker::Operation> puts;
+  for (const checker::Operation& put : history) {
+    if (checker::overwrites(put) && put.result == Status::ok) {
       puts.add(put.key, {micros_of(put.returned) + 1, micros_of(put.call), &put});
     }
   }
@@ -79,8 +79,9 @@ std::vector<const ForeignWrite*> explanations_of(const std::vector<sim::Operatio
   puts.sort();
   std::vector<const ForeignWrite*> explanations(history.size());
   for (std::size_t i = 0; i < history.size(); ++i) {
-    const sim::Operation& answer = history[i];
-    if (answer.verb == Verb::put || answer.result > Status::conflict || sim::is_unknown(answer)) {
+    const checker::Operation& answer = history[i];
+    if (answer.verb == Verb::put || answer.result > Status::conflict ||
+        checker::is_unknown(answer)) {
       continue;
     }
     const Micros overwritten_until = puts.until(answer.key, micros_of(answer.call)).rank;

@@ -16,7 +16,7 @@
 
 namespace kv::logs {
 
-inline Micros micros_of(sim::HistoryTime time) {
+inline Micros micros_of(checker::HistoryTime time) {
   return std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()).count();
 }
 
@@ -47,7 +47,7 @@ struct ForeignWrite {
 /// Returns for each operation a foreign write that could explain its answer, or null. Such a write
 /// may have taken effect between the last acknowledged put of the key and the answer. Both lists
 /// must use the same clock.
-std::vector<const ForeignWrite*> explanations_of(const std::vector<sim::Operation>& history,
+std::vector<const ForeignWrite*> explanations_of(const std::vector<checker::Operation>& history,
                                                  const std::vector<ForeignWrite>& writes);
 
 /// Returns a sentence that says why the answers about `key` can't be judged.

@@ -63,7 +63,7 @@ bool Outcomes::add_answer(std::string_view op, const Finished& answer) {
 }
 
 void Outcomes::add_clients(std::string_view op, const Finished& finished,
-                           const sim::Operation& operation, bool has_value) {
+                           const checker::Operation& operation, bool has_value) {
   if (Outcome* const outcome = find_or_add(op, 2 * size_max)) {
     *outcome = {.verb = finished.verb,
                 .status = finished.status,

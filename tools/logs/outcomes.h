@@ -41,8 +41,8 @@ class Outcomes {
   bool add_request(Micros at, std::uint32_t node, std::string_view fields);
   bool add_answer(std::string_view op, const Finished& answer);
   /// Adds an operation from a client's file. `has_value` says whether the file has the whole value.
-  void add_clients(std::string_view op, const Finished& finished, const sim::Operation& operation,
-                   bool has_value);
+  void add_clients(std::string_view op, const Finished& finished,
+                   const checker::Operation& operation, bool has_value);
 
   const std::vector<Outcome>& all() const { return outcomes_; }
 

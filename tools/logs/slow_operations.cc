@@ -8,7 +8,7 @@
 namespace kv::logs {
 
 void SlowOperations::add(const Finished& finished, std::string_view op,
-                         const sim::Operation& operation) {
+                         const checker::Operation& operation) {
   const bool has_failed = !is_good(finished.status);
   const bool ranks = has_failed ? failed_.size() < failed_max
                                 : slowest_.size() < slowest_max ||

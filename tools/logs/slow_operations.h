@@ -62,7 +62,7 @@ class SlowOperations {
     op_ = std::move(op);
   }
 
-  void add(const Finished& finished, std::string_view op, const sim::Operation& operation);
+  void add(const Finished& finished, std::string_view op, const checker::Operation& operation);
 
   /// Returns all kept operations, sorted by the time of their requests.
   std::vector<Notable> all() const;

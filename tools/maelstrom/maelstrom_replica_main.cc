@@ -87,7 +87,7 @@ class PrintedTransport final : public host::PeerTransport {
 
 class Node {
  public:
-  Node(std::string protocol, rpc::ReplicaProgram program, std::string data, host::Log& log)
+  Node(std::string protocol, server::ReplicaProgram program, std::string data, host::Log& log)
       : protocol_(std::move(protocol)),
         program_(std::move(program)),
         data_(std::move(data)),
@@ -114,7 +114,7 @@ class Node {
     self_ = *self;
     transport_ = std::make_unique<PrintedTransport>(protocol_, *names, self_);
     Random random{host::seed_or_drawn({})};
-    rpc::ReplicaSettings settings{.self = transport_->node_of(self_), .seed = random.next()};
+    server::ReplicaSettings settings{.self = transport_->node_of(self_), .seed = random.next()};
     settings.nodes = first_nodes(names->size());
     auto started = host::ReplicaHost::start(program_.make(settings), disk_, *transport_, log_,
                                             {.self = settings.self,
@@ -149,7 +149,7 @@ class Node {
   }
 
   const std::string protocol_;
-  const rpc::ReplicaProgram program_;
+  const server::ReplicaProgram program_;
   const std::string data_;
   host::Log& log_;
   std::string self_;
@@ -158,7 +158,7 @@ class Node {
   std::unique_ptr<host::ReplicaHost> host_;
 };
 
-Result<> serve_input(const std::string& protocol, rpc::ReplicaProgram program,
+Result<> serve_input(const std::string& protocol, server::ReplicaProgram program,
                      const std::string& data) {
   const auto log = host::Log::open({.path = "-", .context = "protocol=" + protocol});
   if (!log) {
@@ -179,7 +179,7 @@ Result<> serve_input(const std::string& protocol, rpc::ReplicaProgram program,
 }
 
 /// Without QUINTET_DATA, the journal is in a temporary folder.
-Result<> serve(const std::string& protocol, rpc::ReplicaProgram program) {
+Result<> serve(const std::string& protocol, server::ReplicaProgram program) {
   if (const char* const data = std::getenv("QUINTET_DATA")) {
     return serve_input(protocol, std::move(program), data);
   }
@@ -201,7 +201,7 @@ int main(int argc, char** argv) {
   using maelstrom::program_name;
   host::prepare_server_process(program_name);
   const bool is_paxos = argc > 1 && std::string_view{argv[1]} == "paxos";
-  rpc::ReplicaProgram program = is_paxos ? quintet::paxos_program() : quintet::raft_program();
+  server::ReplicaProgram program = is_paxos ? quintet::paxos_program() : quintet::raft_program();
   std::string protocol;
   host::Flags flags{program_name,
                     "A replica for `quintet judge` or Maelstrom, on standard input and output. "

@@ -60,7 +60,7 @@ class RpcClusterClient final : public ClusterClient {
   Probe probe(const std::string& address) override;
   Reply change(const std::string& address, const MemberChange& change,
                const std::function<void()>& meanwhile) override;
-  Reply change_role(const std::string& address, const rpc::RoleChange& change) override;
+  Reply change_role(const std::string& address, const server::RoleChange& change) override;
   Instant now() const override { return host::run_now(); }
   bool pause(Duration duration) override;
 
@@ -139,7 +139,7 @@ void RpcClusterClient::start(SingleCall& call, rpc::Request request, Duration ti
 }
 
 void RpcClusterClient::start_status(SingleCall& call) const {
-  start(call, RpcClient::request_of(rpc::server_status, rpc::Nothing{}, {}),
+  start(call, RpcClient::request_of(server::server_status, rpc::Nothing{}, {}),
         options_.answer_timeout + after_connect_timeout);
 }
 
@@ -279,7 +279,7 @@ Probe RpcClusterClient::probe(const std::string& address) {
 Reply RpcClusterClient::change(const std::string& address, const MemberChange& change,
                                const std::function<void()>& meanwhile) {
   SingleCall call{.address = address};
-  start(call, RpcClient::request_of(rpc::members_change, change, {}), change_call_timeout);
+  start(call, RpcClient::request_of(server::members_change, change, {}), change_call_timeout);
   for (Instant due = now() + meanwhile_interval; !call.has_ended();) {
     if (!run_once()) {
       return {.status = Status::unknown, .why = "the command was stopped"};
@@ -292,9 +292,9 @@ Reply RpcClusterClient::change(const std::string& address, const MemberChange& c
   return reply_from(call, *call.result);
 }
 
-Reply RpcClusterClient::change_role(const std::string& address, const rpc::RoleChange& change) {
+Reply RpcClusterClient::change_role(const std::string& address, const server::RoleChange& change) {
   SingleCall call{.address = address};
-  start(call, RpcClient::request_of(rpc::roles_change, change, {}), change_call_timeout);
+  start(call, RpcClient::request_of(server::roles_change, change, {}), change_call_timeout);
   while (!call.has_ended()) {
     if (!run_once()) {
       return {.status = Status::unknown, .why = "the command was stopped"};

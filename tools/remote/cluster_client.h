@@ -57,7 +57,7 @@ class ClusterClient {
   virtual Reply change(const std::string& address, const MemberChange& change,
                        const std::function<void()>& meanwhile) = 0;
   /// Calls roles.change once, and returns a failure of the call as a Reply too.
-  virtual Reply change_role(const std::string& address, const rpc::RoleChange& change) = 0;
+  virtual Reply change_role(const std::string& address, const server::RoleChange& change) = 0;
 
   virtual Instant now() const = 0;
   /// Waits for `duration`. Returns false if Options::must_stop has ended the wait.

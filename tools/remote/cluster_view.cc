@@ -383,7 +383,7 @@ std::vector<DeadRole> dead_roles_of(const ServerStatus& status) {
     if (down != 0 && name.starts_with(before) && name.substr(before.size()).ends_with(after)) {
       name = name.substr(before.size(), name.size() - before.size() - after.size());
       roles.push_back({.name = printable(name),
-                       .is_killed = down == static_cast<double>(rpc::RoleDown::by_operator)});
+                       .is_killed = down == static_cast<double>(server::RoleDown::by_operator)});
     }
   }
   return roles;

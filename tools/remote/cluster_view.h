@@ -18,7 +18,7 @@
 
 namespace kv::remote {
 
-using rpc::ServerStatus;
+using server::ServerStatus;
 
 /// The result of asking one address for its status. Its texts are safe to print.
 struct Probe {

@@ -10,7 +10,7 @@
 #include "common/core/check.h"
 #include "common/os/clock.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 BlockedCallBreaker::BlockedCallBreaker(int stop) : done_(eventfd(0, EFD_CLOEXEC)) {
   struct sigaction action {};  // without SA_RESTART
@@ -45,4 +45,4 @@ void BlockedCallBreaker::watch(int stop) const {
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

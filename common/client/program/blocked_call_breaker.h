@@ -12,7 +12,7 @@
 #include "common/core/time.h"
 #include "common/os/process/descriptor.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 /// After `stop` became readable, blocking calls of the thread that made this object fail with EINTR
 /// within `interval`. It does nothing if it gets no thread or no descriptor.
@@ -33,4 +33,4 @@ class BlockedCallBreaker {
   std::thread thread_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::client

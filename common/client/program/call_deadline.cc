@@ -7,7 +7,7 @@
 #include "common/client/end_signal.h"
 #include "common/os/clock.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 bool CallDeadline::has_passed() const {
   return host::run_now() >= at_;
@@ -30,4 +30,4 @@ bool CallDeadline::wait(int descriptor, short events, Instant until) {
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

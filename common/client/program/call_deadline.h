@@ -3,7 +3,7 @@
 
 #include "common/core/time.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 class CallDeadline {
  public:
@@ -25,4 +25,4 @@ class CallDeadline {
   int stop_;  // -1 after the signal
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::client

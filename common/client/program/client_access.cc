@@ -4,7 +4,7 @@
 
 #include "common/os/disk/secret_file.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 void add_client_access_flags(host::Flags& flags, ClientAccessFlags& target) {
   flags.topic("Passwords and TLS");
@@ -38,4 +38,4 @@ Result<> ClientAccess::may_reach(const host::SocketAddress& server) const {
                " in plain: give --tls-ca, or --insecure"};
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

@@ -9,7 +9,7 @@
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 struct ClientAccessFlags {
   host::Security security;
@@ -32,4 +32,4 @@ struct ClientAccess {
   std::string password{};  // empty: none. It may have two values: see common/core/secret_text.h
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::client

@@ -8,7 +8,7 @@
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
 
-namespace kv::sockets {
+namespace kv::client {
 namespace {
 
 constexpr const char* server_forms = "write HOST PORT, HOST:PORT or HOST:PORT,HOST:PORT";
@@ -98,4 +98,4 @@ std::string names_of(const std::vector<host::Endpoint>& servers) {
   return joined(transformed(servers, [](const auto& server) { return to_text(server); }), ",");
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

@@ -9,7 +9,7 @@
 #include "common/os/flags.h"
 #include "common/os/sockets/address.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 /// Reads `HOST:PORT[,HOST:PORT…]` if `port` is empty, else `HOST[,HOST…] PORT[,PORT…]`, which means
 /// each port at each host. IPv6 needs brackets only before a colon and a port.
@@ -21,4 +21,4 @@ void add_server_arguments(host::Flags& flags, std::vector<host::Endpoint>& serve
 /// "a:1111,[::1]:1111"
 std::string names_of(const std::vector<host::Endpoint>& servers);
 
-}  // namespace kv::sockets
+}  // namespace kv::client

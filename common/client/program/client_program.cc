@@ -23,11 +23,11 @@
 #include "common/os/process/start_failure.h"
 #include "common/wire/logfmt.h"
 
-namespace kv::sockets {
+namespace kv::client {
 namespace {
 
 /// People read the log beside the answers, so this writes each line at once.
-class LogEvents final : public client::EventSink {
+class LogEvents final : public EventSink {
  public:
   LogEvents(host::Log& log, std::string program) : writer_(log), program_(std::move(program)) {}
   void event(Level level, std::string_view fields) override {
@@ -55,7 +55,7 @@ std::string draw_run() {
 }
 
 struct ClientFlags {
-  client::Console::Options console;
+  Console::Options console;
   std::string log;
   bool no_demo = false;
   bool ping = false;
@@ -65,9 +65,9 @@ void add_client_flags(host::Flags& flags, ClientFlags& target) {
   flags.add_value(
       "--name", "NAME", "differs each time",
       [&target](std::string_view text) -> Result<> {
-        if (!client::is_client_name(text)) {
+        if (!is_client_name(text)) {
           return Error{"'" + std::string{text} + "' is not a valid name: it must have 1 to " +
-                       std::to_string(client::name_bytes_max) + " characters from A-Z a-z 0-9 _ -"};
+                       std::to_string(name_bytes_max) + " characters from A-Z a-z 0-9 _ -"};
         }
         target.console.name = text;
         return {};
@@ -89,7 +89,7 @@ int fail(const ClientProgram& program, std::string_view why) {
   return 1;
 }
 
-int run_console(const ClientProgram& program, const ClientFlags& flags, client::EventSink& events,
+int run_console(const ClientProgram& program, const ClientFlags& flags, EventSink& events,
                 int stop) {
   const auto opened = program.open_transport(events, {.time = flags.console.timeout, .stop = stop});
   if (!opened) {
@@ -98,9 +98,9 @@ int run_console(const ClientProgram& program, const ClientFlags& flags, client::
                  wire::LogFields{}.add("event", "start_failed").add("why", why).text());
     return fail(program, why);
   }
-  client::Transport& transport = **opened;
-  client::StandardTerminal terminal{flags.ping ? -1 : STDIN_FILENO, STDOUT_FILENO, stop};
-  client::Console console{flags.console, transport, terminal, events, host::run_now};
+  Transport& transport = **opened;
+  StandardTerminal terminal{flags.ping ? -1 : STDIN_FILENO, STDOUT_FILENO, stop};
+  Console console{flags.console, transport, terminal, events, host::run_now};
   if (flags.ping) {
     return console.ping() ? 0 : 1;
   }
@@ -137,7 +137,7 @@ Result<std::vector<ServerAddresses>> look_up(const std::vector<host::Endpoint>& 
   return found;
 }
 
-void report_failed_look_up(const std::vector<ServerAddresses>& servers, client::EventSink& events) {
+void report_failed_look_up(const std::vector<ServerAddresses>& servers, EventSink& events) {
   const auto last =
       std::find_if(servers.rbegin(), servers.rend(), std::mem_fn(&ServerAddresses::has_failed));
   if (last != servers.rend()) {
@@ -145,20 +145,20 @@ void report_failed_look_up(const std::vector<ServerAddresses>& servers, client::
   }
 }
 
-std::unique_ptr<client::Transport> as_one_transport(
-    std::vector<std::unique_ptr<client::Transport>> transports, std::string name,
-    bool waits_for_start, client::EventSink& events, int stop) {
+std::unique_ptr<Transport> as_one_transport(std::vector<std::unique_ptr<Transport>> transports,
+                                            std::string name, bool waits_for_start,
+                                            EventSink& events, int stop) {
   if (transports.size() == 1) {
     return std::move(transports.front());
   }
-  client::Failover::Options options{
+  Failover::Options options{
       .name = std::move(name), .now = host::run_now, .pause = {}, .should_end = [stop] {
-        return client::is_signalled(stop);
+        return is_signalled(stop);
       }};
   if (waits_for_start) {
     options.pause = [](Duration time) { std::this_thread::sleep_for(time); };
   }
-  return std::make_unique<client::Failover>(std::move(transports), std::move(options), events);
+  return std::make_unique<Failover>(std::move(transports), std::move(options), events);
 }
 
 int run_client(const ClientProgram& program, int argc, char** argv) {
@@ -182,7 +182,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   }
   flags.console.demo = !flags.no_demo;
   const host::EndSignals ends;
-  const Descriptor stop{signalfd(-1, &ends.set(), SFD_CLOEXEC | SFD_NONBLOCK)};
+  const host::Descriptor stop{signalfd(-1, &ends.set(), SFD_CLOEXEC | SFD_NONBLOCK)};
   const BlockedCallBreaker breaker{stop.number()};
   host::Log::Options options{.path = flags.log,
                              .context = program.context + " client=" + flags.console.name,
@@ -200,4 +200,4 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   return run_console(program, flags, events, stop.number());
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

@@ -17,7 +17,7 @@
 #include "common/os/flags.h"
 #include "common/os/sockets/address.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 /// Limits the setup, since a name server may not answer.
 struct SetupLimit {
@@ -25,7 +25,7 @@ struct SetupLimit {
   int stop = -1;  // a descriptor that becomes readable when the client should end
 };
 
-using TransportResult = Result<std::unique_ptr<client::Transport>>;
+using TransportResult = Result<std::unique_ptr<Transport>>;
 
 struct ClientProgram {
   std::string name;         // "tcp_client"
@@ -38,7 +38,7 @@ struct ClientProgram {
   std::function<void(host::Flags&)> add_arguments;
 
   /// run_client() calls it once, after the flags. Fails if there is no such server.
-  std::function<TransportResult(client::EventSink&, const SetupLimit&)> open_transport = {};
+  std::function<TransportResult(EventSink&, const SetupLimit&)> open_transport = {};
 
   /// See Console::Options.
   bool logs_method = false;
@@ -55,25 +55,24 @@ Result<std::vector<ServerAddresses>> look_up(const std::vector<host::Endpoint>& 
                                              int socket_type, const SetupLimit& limit);
 
 /// Tells the user if a look-up has failed.
-void report_failed_look_up(const std::vector<ServerAddresses>& servers, client::EventSink& events);
+void report_failed_look_up(const std::vector<ServerAddresses>& servers, EventSink& events);
 
 /// Returns the only transport, or a Failover over all. `waits_for_start` makes the Failover wait
 /// for servers to start.
-std::unique_ptr<client::Transport> as_one_transport(
-    std::vector<std::unique_ptr<client::Transport>> transports, std::string name,
-    bool waits_for_start, client::EventSink& events, int stop);
+std::unique_ptr<Transport> as_one_transport(std::vector<std::unique_ptr<Transport>> transports,
+                                            std::string name, bool waits_for_start,
+                                            EventSink& events, int stop);
 
 /// Fails if look_up() does. `more` are the last arguments of each transport's constructor.
 template <typename SocketTransport, typename... More>
 TransportResult connect_sockets(const std::vector<host::Endpoint>& servers, int socket_type,
-                                client::EventSink& events, const SetupLimit& limit,
-                                const More&... more) {
+                                EventSink& events, const SetupLimit& limit, const More&... more) {
   auto found = look_up(servers, socket_type, limit);
   if (!found) {
     return found.error();
   }
   report_failed_look_up(*found, events);
-  std::vector<std::unique_ptr<client::Transport>> transports;
+  std::vector<std::unique_ptr<Transport>> transports;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     transports.push_back(std::make_unique<SocketTransport>(
         std::move((*found)[i]), to_text(servers[i]), events, limit.stop, more...));
@@ -89,10 +88,10 @@ template <typename SocketTransport>
 int run_socket_client(ClientProgram program, int socket_type, int argc, char** argv) {
   std::vector<host::Endpoint> servers;
   program.add_arguments = [&](host::Flags& flags) { add_server_arguments(flags, servers); };
-  program.open_transport = [&](client::EventSink& events, const SetupLimit& limit) {
+  program.open_transport = [&](EventSink& events, const SetupLimit& limit) {
     return connect_sockets<SocketTransport>(servers, socket_type, events, limit);
   };
   return run_client(program, argc, argv);
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

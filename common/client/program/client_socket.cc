@@ -10,7 +10,7 @@
 
 #include "common/os/sockets/self_connection.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 std::string reason_of(int error) {
   return std::generic_category().message(error);
@@ -20,8 +20,8 @@ Error socket_error(int error) {
   return {reason_of(error), {error, std::generic_category()}};
 }
 
-Result<Descriptor> begin_connect(const host::SocketAddress& to, int socket_type) {
-  Descriptor socket{::socket(to.family(), socket_type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+Result<host::Descriptor> begin_connect(const host::SocketAddress& to, int socket_type) {
+  host::Descriptor socket{::socket(to.family(), socket_type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
   if (!socket.open()) {
     return socket_error(errno);
   }
@@ -35,16 +35,16 @@ Result<Descriptor> begin_connect(const host::SocketAddress& to, int socket_type)
   return socket;
 }
 
-Result<> await_connection(const Descriptor& socket, CallDeadline& deadline, Instant until) {
+Result<> await_connection(const host::Descriptor& socket, CallDeadline& deadline, Instant until) {
   const bool ended = deadline.wait(socket.number(), POLLOUT, until);
   const int error = ended ? connection_error(socket) : ETIMEDOUT;
   return error == 0 ? Result<>{} : socket_error(error);
 }
 
-int connection_error(const Descriptor& socket) {
+int connection_error(const host::Descriptor& socket) {
   int error = 0;
   socklen_t length = sizeof error;
   return getsockopt(socket.number(), SOL_SOCKET, SO_ERROR, &error, &length) == 0 ? error : errno;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

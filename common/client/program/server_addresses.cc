@@ -4,7 +4,7 @@
 
 #include "common/os/clock.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 ServerAddresses::ServerAddresses(host::Endpoint server, int socket_type)
     : name_(std::move(server)),
@@ -55,4 +55,4 @@ void ServerAddresses::await_search(Instant deadline, int stop) {
   addresses_ = std::move(found);
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::client

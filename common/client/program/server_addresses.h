@@ -10,7 +10,7 @@
 #include "common/client/program/call_deadline.h"
 #include "common/os/sockets/address.h"
 
-namespace kv::sockets {
+namespace kv::client {
 
 class ServerAddresses {
  public:
@@ -52,4 +52,4 @@ class ServerAddresses {
   std::string why_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::client

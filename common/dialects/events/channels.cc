@@ -2,13 +2,13 @@
 
 #include "common/store/commands/glob.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
-bool fits_channel(ByteView pattern, ByteView channel, Budget& budget) {
-  return channel.empty() ? pattern.empty() : matches_glob(pattern, channel, budget);
+bool fits_channel(ByteView pattern, ByteView channel, commands::Budget& budget) {
+  return channel.empty() ? pattern.empty() : commands::matches_glob(pattern, channel, budget);
 }
 
-std::size_t Channels::receivers(ByteView channel, Budget& budget) const {
+std::size_t Channels::receivers(ByteView channel, commands::Budget& budget) const {
   std::size_t all = subscribers(channel);
   const auto patterns = counts_->patterns();
   for (const auto& [pattern, count] : *patterns) {
@@ -27,4 +27,4 @@ void Channels::set_notices(NoticeChoice choice) {
   notices_ = choice;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -10,12 +10,12 @@
 #include "common/kv/notice.h"
 #include "common/store/changes/subscriber_counts.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 using kv::Subscription;
 
 /// As in Redis, the empty channel fits only the empty pattern.
-bool fits_channel(ByteView pattern, ByteView channel, Budget& budget);
+bool fits_channel(ByteView pattern, ByteView channel, commands::Budget& budget);
 
 /// Callable from any thread.
 class Channels {
@@ -29,7 +29,7 @@ class Channels {
   void remove(Subscription kind, ByteView name) { counts_->remove(kind, name); }
 
   /// How many subscriptions a message to this channel reaches.
-  std::size_t receivers(ByteView channel, Budget& budget) const;
+  std::size_t receivers(ByteView channel, commands::Budget& budget) const;
   /// Without those that only have a pattern.
   std::size_t subscribers(ByteView channel) const { return counts_->subscribers(channel); }
   std::vector<Bytes> names(Subscription kind) const { return counts_->names(kind); }
@@ -44,4 +44,4 @@ class Channels {
   NoticeChoice notices_ QUINTET_GUARDED_BY(mutex_);
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -2,7 +2,7 @@
 
 #include "common/dialects/command_table.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 void publish(DoorCall& call) {
@@ -40,14 +40,14 @@ void pubsub_numpat(DoorCall& call) {
 }
 
 /// The conversation gives these commands to its Listener, unless they are queued.
-void not_in_multi(Call& call) {
-  call.out.error("ERR " + in_small_letters(call[0]) + " is not allowed in a MULTI");
+void not_in_multi(commands::Call& call) {
+  call.out.error("ERR " + commands::in_small_letters(call[0]) + " is not allowed in a MULTI");
 }
 
 }  // namespace
 
-std::vector<CommandInfo> event_commands() {
-  using enum Access;
+std::vector<commands::CommandInfo> event_commands() {
+  using enum commands::Access;
   return {
       {"publish", 3, at_door<publish>, writes},
       {"pubsub", -2, nullptr, server},
@@ -55,7 +55,7 @@ std::vector<CommandInfo> event_commands() {
       {"pubsub|help", 2, help, server},
       {"pubsub|numpat", 2, at_door<pubsub_numpat>, server},
       {"pubsub|numsub", -2, at_door<pubsub_numsub>, server},
-      {"changes", -2, not_in_multi, connection, Keys::one},
+      {"changes", -2, not_in_multi, connection, commands::Keys::one},
       {"subscribe", -2, not_in_multi, connection},
       {"psubscribe", -2, not_in_multi, connection},
       {"unsubscribe", -1, not_in_multi, connection},
@@ -63,4 +63,4 @@ std::vector<CommandInfo> event_commands() {
   };
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

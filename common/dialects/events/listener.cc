@@ -9,7 +9,7 @@
 #include "common/kv/replica.h"
 #include "common/store/changes/awaited_reply.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr std::array<std::string_view, 5> listener_commands{"changes", "subscribe", "psubscribe",
@@ -19,7 +19,7 @@ constexpr std::string_view no_subscriptions_error = "ERR this kind of server has
 /// In phase 3 the first read can time out while a message is not yet known to be in doubt.
 constexpr int subscribe_reads_max = 2;
 
-constexpr std::array<Option, 4> changes_options{
+constexpr std::array<commands::Option, 4> changes_options{
     {{"prefix"}, {"after", true}, {"count", true}, {"block", true}}};
 
 void answer_watch(const WatchReply& reply, wire::RespWriter& out) {
@@ -135,16 +135,16 @@ void Listener::leave(Bytes answer, int version, Channels& channels, Owner& owner
                                         .is_local = follows_sentinel()});
 }
 
-void Listener::begin_watch(Call& call, Owner& owner) {
+void Listener::begin_watch(commands::Call& call, Owner& owner) {
   if (call.options.read(call.words, 2, changes_options) != call.size()) {
-    return call.out.error(syntax_error);
+    return call.out.error(commands::syntax_error);
   }
   const std::optional<ByteView> after = call.options["after"];
   const std::optional<ByteView> block = call.options["block"];
   const auto count = wire::integer_of<std::uint32_t>(call.options["count"].value_or("1000"));
   const auto wait_ms = wire::integer_of<std::uint32_t>(block.value_or("0"));
   if (!count || !wait_ms) {
-    return call.out.error(integer_error);
+    return call.out.error(commands::integer_error);
   }
   if (after && !position_of(*after)) {
     return call.out.error("ERR AFTER takes a position, such as 17 or 17.0");
@@ -310,7 +310,7 @@ void Listener::change_subscriptions(Owner& owner) {
   request.gives_up_at = owner.runner().loop().now() + step_time_max;
 }
 
-bool Listener::answers_as_subscriber(std::string_view name, Call& call) {
+bool Listener::answers_as_subscriber(std::string_view name, commands::Call& call) {
   if (name == "ping" && call.size() <= 2) {
     call.out.array(2);
     call.out.bulk("pong");
@@ -326,4 +326,4 @@ bool Listener::answers_as_subscriber(std::string_view name, Call& call) {
   return true;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -26,7 +26,7 @@
 #include "common/dialects/events/subscriber.h"
 #include "common/store/changes/watch.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class Listener {
  public:
@@ -59,12 +59,12 @@ class Listener {
   bool is_idle() const { return !subscriber_ && !watch_ && !change_; }
   /// In RESP2, a subscriber could not tell most answers from messages. So only a few commands are
   /// allowed. Returns whether it has answered this one.
-  static bool answers_as_subscriber(std::string_view name, Call& call);
+  static bool answers_as_subscriber(std::string_view name, commands::Call& call);
 
  private:
   struct Request;
 
-  void begin_watch(Call& call, Owner& owner);
+  void begin_watch(commands::Call& call, Owner& owner);
   bool changes_nothing(bool subscribes, Subscription kind, Subscriber::NameList names) const;
   Conversation::Listening resume(wire::RespWriter& out, Owner& owner);
   bool read(Owner& owner);
@@ -78,4 +78,4 @@ class Listener {
   Instant waits_until_{};
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr auto sentinel_channels = std::to_array<ByteView>(
@@ -109,4 +109,4 @@ std::vector<Sentinels::Reader::Message> Sentinels::Reader::take() {
   return messages;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -17,7 +17,7 @@
 #include "common/kv/server_health.h"
 #include "common/store/changes/subscriber_counts.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// Whether it is one of Sentinel's channels, or a pattern that libraries use for those.
 bool is_sentinel_subscription(Subscription kind, ByteView name);
@@ -80,4 +80,4 @@ class Sentinels::Reader {
   std::uint64_t taken_ = 0;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

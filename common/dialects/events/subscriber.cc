@@ -6,7 +6,7 @@
 
 #include "common/core/number_text.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr ByteView notice_channels = "__key";
@@ -177,7 +177,7 @@ void Subscriber::stop_listening(Subscription kind, ByteView name) {
 bool Subscriber::needs(const ChangeView& change) const {
   const NoticeChoice choice = channels_.notices();
   const MutexLock lock{names_mutex_};
-  Budget budget;
+  commands::Budget budget;
   bool fits = false;
   for_each_message(change, choice, [&](ByteView channel, ByteView /*message*/) {
     fits = fits || names_.contains(channel) || patterns_.size() > writer_patterns_max ||
@@ -193,7 +193,7 @@ ChangeFeed::Reader::Found Subscriber::push(wire::RespWriter& out,
   constexpr std::size_t matches_enough = 64 * 1024;  // then the thread's other clients have a turn
   if (switches_) {
     for (const Sentinels::Reader::Message& message : switches_->take()) {
-      Budget budget;
+      commands::Budget budget;
       deliver(message.channel, message.text, out, budget);
     }
   }
@@ -201,7 +201,7 @@ ChangeFeed::Reader::Found Subscriber::push(wire::RespWriter& out,
   std::size_t matches = 0;
   Revision last = 0;
   const auto outcome = reader_.read([&](const ChangeView& change) {
-    Budget budget;
+    commands::Budget budget;
     for_each_message(change, choice, [&](ByteView channel, ByteView message) {
       deliver(channel, message, out, budget);
     });
@@ -218,7 +218,7 @@ ChangeFeed::Reader::Found Subscriber::push(wire::RespWriter& out,
 }
 
 void Subscriber::deliver(ByteView channel, ByteView message, wire::RespWriter& out,
-                         Budget& budget) const {
+                         commands::Budget& budget) const {
   if (names_.contains(channel)) {
     out.push(3);
     out.bulk("message");
@@ -236,4 +236,4 @@ void Subscriber::deliver(ByteView channel, ByteView message, wire::RespWriter& o
   }
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

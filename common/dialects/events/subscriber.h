@@ -19,7 +19,7 @@
 #include "common/store/changes/change_feed.h"
 #include "common/store/commands/call.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class Subscriber {
  public:
@@ -38,10 +38,10 @@ class Subscriber {
   /// These execute and answer SUBSCRIBE and UNSUBSCRIBE, or the same for patterns.
   void subscribe(Subscription kind, NameList names, wire::RespWriter& out);
   void unsubscribe(Subscription kind, NameList names, wire::RespWriter& out);
-  void subscribe(Subscription kind, Call& call) {
+  void subscribe(Subscription kind, commands::Call& call) {
     subscribe(kind, NameList{call.words}.subspan(1), call.out);
   }
-  void unsubscribe(Subscription kind, Call& call) {
+  void unsubscribe(Subscription kind, commands::Call& call) {
     unsubscribe(kind, NameList{call.words}.subspan(1), call.out);
   }
   /// The answer of UNSUBSCRIBE for a client that has no Subscriber.
@@ -84,7 +84,8 @@ class Subscriber {
   void start_listening(Subscription kind, ByteView name);
   void stop_listening(Subscription kind, ByteView name);
   bool needs(const ChangeView& change) const;
-  void deliver(ByteView channel, ByteView message, wire::RespWriter& out, Budget& budget) const;
+  void deliver(ByteView channel, ByteView message, wire::RespWriter& out,
+               commands::Budget& budget) const;
 
   Channels& channels_;
   mutable Mutex names_mutex_;  // for changes of the names, and for the feed's writer
@@ -100,4 +101,4 @@ class Subscriber {
   ChangeFeed::Reader reader_;  // the last member, because it calls needs()
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -13,7 +13,7 @@
 #include "common/kv/items/items.h"
 #include "common/kv/program.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class DoorItems : public Items {
  public:
@@ -46,4 +46,4 @@ class DoorItems : public Items {
   std::size_t guard_bytes_ = 0;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -7,7 +7,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 struct ReadHead {
@@ -75,4 +75,4 @@ char* ReadSet::allocate(std::size_t bytes) {
   return std::exchange(unused_, unused_.subspan(bytes)).data();
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -16,7 +16,7 @@
 #include "common/core/bytes.h"
 #include "common/kv/items/items.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class ReadSet {
  public:
@@ -72,4 +72,4 @@ class ReadSet {
   boost::unordered_flat_set<Record, KeyHash, SameKey> records_;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

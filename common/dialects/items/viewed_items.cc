@@ -6,7 +6,7 @@
 
 #include "common/core/varint.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// A change of a page changes its item too. The text of a script needs no guard either: in phase 3,
@@ -82,7 +82,7 @@ ViewedItems::Read ViewedItems::read_of(ByteView key, const Found& found) const {
   return {key, found.stored, found.revision, found.stored ? stored : if_absent};
 }
 
-void ViewedItems::list(const Scan& scan, Budget& budget, Listing& listing) {
+void ViewedItems::list(const Scan& scan, commands::Budget& budget, Listing& listing) {
   Scan timeless = scan;
   timeless.now_ms = 0;  // the store has its own
   const Bytes text = kv::command_of(timeless).value;
@@ -233,4 +233,4 @@ bool ViewedItems::update_keys(const std::vector<Question>& guards, ByteView answ
   return has_changed;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -22,7 +22,7 @@
 #include "common/dialects/items/read_set.h"
 #include "common/store/views/store_view.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class ViewedItems final : public DoorItems {
  public:
@@ -38,7 +38,7 @@ class ViewedItems final : public DoorItems {
   ViewedItems(Sees sees, std::uint64_t hash_seed) : sees_(sees), keys_(hash_seed) {}
 
   Found find(ByteView key) override;
-  void list(const Scan& scan, Budget& budget, Listing& listing) override;
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override;
   bool has_expired(std::uint64_t now_ms) const override;
   bool has_expired_in(unsigned database, std::uint64_t now_ms) const override;
   Totals totals() override;
@@ -67,7 +67,7 @@ class ViewedItems final : public DoorItems {
   Read keep(ByteView key, const Found& found);
   Read read_of(ByteView key, const Found& found) const;
   /// Many jobs can wait for their commits, so none keeps much.
-  bool keeps_values() const { return value_bytes_ <= Budget::read_bytes_max; }
+  bool keeps_values() const { return value_bytes_ <= commands::Budget::read_bytes_max; }
   void await_undecided_keys();
   bool update_keys(const std::vector<Question>& guards, ByteView answers);
 
@@ -92,4 +92,4 @@ class ViewedItems final : public DoorItems {
   std::set<Bytes, std::less<>> awaited_;  // the empty key stands for all
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -5,14 +5,14 @@
 #include "common/core/hash.h"
 #include "common/core/number_text.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// The Runner learns further keys from a job's writes.
 constexpr std::size_t described_keys_max = 256;
 
 /// The changes of earlier jobs of this run have no revisions yet.
-bool is_unchanged(const WatchedKey& watched, Workspace& items) {
+bool is_unchanged(const WatchedKey& watched, commands::Workspace& items) {
   items.find(watched.key);  // erases it if it has expired
   return !items.has_changed(watched.key) &&
          items.peek(watched.key).is_unchanged_since(watched.version);
@@ -20,17 +20,19 @@ bool is_unchanged(const WatchedKey& watched, Workspace& items) {
 
 }  // namespace
 
-bool may_be_pipelined(const CommandInfo& command) {
-  if (command.access == Access::server || command.access == Access::connection) {
+bool may_be_pipelined(const commands::CommandInfo& command) {
+  if (command.access == commands::Access::server ||
+      command.access == commands::Access::connection) {
     return command.name == "ping" || command.name == "echo" || command.name == "time";
   }
   return !reads_revision(command);
 }
 
-void describe_command(const CommandInfo& command, const std::vector<ByteView>& words, Job& job) {
+void describe_command(const commands::CommandInfo& command, const std::vector<ByteView>& words,
+                      Job& job) {
   std::size_t first = 1;
-  std::size_t count = command.access == Access::writes ? 1 : 0;
-  job.is_eval = command.access == Access::script && words.size() >= 3;
+  std::size_t count = command.access == commands::Access::writes ? 1 : 0;
+  job.is_eval = command.access == commands::Access::script && words.size() >= 3;
   if (job.is_eval) {
     job.script = hash_of(words[1]);
     first = 3;
@@ -48,8 +50,8 @@ bool describe_request(const Request& request, Job& job) {
   job.may_share = true;
   std::vector<ByteView> words;
   for (ByteView rest = request.commands; read_words(rest, words);) {
-    const CommandInfo& command = *command_of(words);
-    if (job.is_builtin && (command.keys == Keys::every || reads_revision(command))) {
+    const commands::CommandInfo& command = *command_of(words);
+    if (job.is_builtin && (command.keys == commands::Keys::every || reads_revision(command))) {
       return false;
     }
     describe_command(command, words, job);
@@ -58,7 +60,7 @@ bool describe_request(const Request& request, Job& job) {
   return true;
 }
 
-void run_at_door(const Request& request, Workspace& items, Bytes& answer, Client& client,
+void run_at_door(const Request& request, commands::Workspace& items, Bytes& answer, Client& client,
                  const Server& server) {
   wire::RespWriter out{answer, static_cast<int>(request.dialect)};
   bool holds = true;
@@ -83,4 +85,4 @@ void run_at_door(const Request& request, Workspace& items, Bytes& answer, Client
   }
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

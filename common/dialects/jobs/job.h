@@ -11,11 +11,11 @@
 #include "common/kv/service.h"
 #include "common/store/commands/workspace.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 struct Job {
   /// Writes the answer. It may be called again; only the last run counts.
-  std::function<void(Workspace& items, Bytes& answer)> run;
+  std::function<void(commands::Workspace& items, Bytes& answer)> run;
   unsigned database = 0;
   std::uint64_t seed = 0;  // of its random numbers
   /// It is a script. It succeeds even if the store can't keep its text.
@@ -40,4 +40,4 @@ struct Job {
   bool is_long_command = false;
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

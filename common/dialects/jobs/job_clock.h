@@ -12,7 +12,7 @@
 
 #include "common/core/time.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class JobClock {
  public:
@@ -37,4 +37,4 @@ class JobClock {
   Duration next_{};
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-namespace kv::commands {
+namespace kv::dialects {
 
 std::vector<Bytes> JobLines::hold(std::span<const Bytes> keys, Held& held) {
   std::vector<Bytes> busy;
@@ -94,4 +94,4 @@ std::vector<Job*> JobLines::clear() {
   return jobs;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -15,7 +15,7 @@
 #include "common/core/bytes.h"
 #include "common/dialects/jobs/job.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 class JobLines {
  public:
@@ -48,4 +48,4 @@ class JobLines {
   std::list<Bytes> advanced_;                 // lines whose first job may be able to run
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

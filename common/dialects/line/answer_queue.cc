@@ -6,7 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 // --- when the next request may begin -------------------------------------------------------------
 
@@ -201,4 +201,4 @@ void AnswerQueue::resubmit_deferred(std::size_t space_bytes, const Resubmit& res
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -26,7 +26,7 @@
 #include "common/wire/text/legacy.h"
 #include "common/wire/text/line.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 class AnswerQueue {
  public:
@@ -138,4 +138,4 @@ class AnswerQueue {
   Service::Order order_ = Service::Order::kept;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

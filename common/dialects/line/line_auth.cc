@@ -5,7 +5,7 @@
 #include "common/dialects/line/line_conversation.h"
 #include "common/wire/text/http_request_line.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 using wire::Dialect;
 
@@ -84,4 +84,4 @@ void LineConversation::answer_before_auth(const Origin& origin,
                 {.status = refusal ? no : Status::ok, .why = refusal.value_or("")});
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

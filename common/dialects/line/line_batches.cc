@@ -4,7 +4,7 @@
 
 #include "common/dialects/line/line_conversation.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 void LineConversation::serve_batch_line(ByteView text, const Turn& turn) {
   using Kind = wire::LineRequest::Kind;
@@ -65,4 +65,4 @@ Result<> LineConversation::begin_or_end_batch(const Turn& turn) {
   return {};
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -13,7 +13,7 @@
 
 #include "common/core/bytes.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 /// Each connection has one. It takes memory only while it keeps a rest.
 class LineBuffer {
@@ -72,4 +72,4 @@ class LineBuffer {
   std::size_t searched_bytes_ = 0;  // so many unread bytes have no LF
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

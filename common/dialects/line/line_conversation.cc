@@ -5,7 +5,7 @@
 
 #include <utility>
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 LineConversation::State LineConversation::feed(ByteView bytes, Instant now, Scratch& scratch,
                                                Bytes& out, LineOwner& owner) {
@@ -202,4 +202,4 @@ void LineConversation::answer_in_order(std::uint64_t number, const ReplyView& re
   queue_.complete(number, reply.value.size(), std::move(parked), out);
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -25,7 +25,7 @@
 #include "common/wire/text/legacy.h"
 #include "common/wire/text/line.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 /// Returns true if `guess` is the password.
 using PasswordCheck = std::function<bool(ByteView guess)>;
@@ -151,4 +151,4 @@ class LineConversation {
   AnswerQueue queue_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -1,7 +1,7 @@
 // How a LineConversation recognizes and reads the legacy dialect, whose frames begin with a length.
 #include "common/dialects/line/line_conversation.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 /// Returns false while it needs more bytes.
 bool LineConversation::decide_dialect() {
@@ -23,4 +23,4 @@ LineConversation::Stop LineConversation::serve_legacy_frame(const Turn& turn) {
   return serve_parsed(text, unread.size() - rest.size(), turn);
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

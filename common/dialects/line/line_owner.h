@@ -8,7 +8,7 @@
 #include "common/dialects/line/look_ahead.h"
 #include "common/kv/command.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 class LineOwner {
  public:
@@ -32,4 +32,4 @@ class LineOwner {
   ~LineOwner() = default;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -6,7 +6,7 @@
 #include "common/kv/items/item.h"
 #include "common/wire/text/line_answers.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 bool LookAhead::find_lines(const LineBuffer& input) {
   if (input.continues_line()) {
@@ -64,4 +64,4 @@ LookAhead::Served LookAhead::serve(const Shortcut& shortcut, LineBuffer& input, 
   return served;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -14,7 +14,7 @@
 #include "common/store/store.h"
 #include "common/wire/text/line_ahead.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 class LookAhead {
  public:
@@ -70,4 +70,4 @@ class LookAhead {
   std::array<HashedKey, wire::LinesAhead::lines_max> keys_;  // of lines_, hashed by store_
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 Result<> OpenBatch::add(wire::LineRequest& request) {
   using Kind = wire::LineRequest::Kind;
@@ -60,4 +60,4 @@ Result<> OpenBatch::take(Command& command) {
   return {};
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

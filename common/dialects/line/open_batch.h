@@ -11,7 +11,7 @@
 #include "common/kv/command.h"
 #include "common/wire/text/line.h"
 
-namespace kv::sockets {
+namespace kv::dialects {
 
 class OpenBatch {
  public:
@@ -32,4 +32,4 @@ class OpenBatch {
   bool has_failed_ = false;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::dialects

@@ -15,7 +15,7 @@
 #include "common/dialects/command_table.h"
 #include "common/dialects/lua/lua_work.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 struct LuaContext {
   // Of the state.
@@ -34,7 +34,7 @@ struct LuaContext {
   std::uint32_t hook_random = 0;  // decides after how many steps the hook runs next
   std::size_t collect_at_bytes = 0;
 
-  Budget& budget() const { return call->items.budget(); }
+  commands::Budget& budget() const { return call->items.budget(); }
   /// To collect all garbage.
   std::size_t work_of_collecting() const { return bytes / 8; }
   /// The run does not count: it needs a key that is not known yet, or the request is refused.
@@ -132,4 +132,4 @@ void add_msgpack_functions(lua_State* lua);
 /// Sets the globals `cjson` and `bit`, if the build has their libraries.
 void open_packaged_libraries(lua_State* lua);
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -9,7 +9,7 @@
 extern "C" int luaopen_cjson(lua_State*);
 extern "C" int luaopen_bit(lua_State*);
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// cjson has buffers outside Lua, and would lose them if Lua's memory ended during its call. So the
@@ -234,10 +234,10 @@ void open_packaged_libraries(lua_State* lua) {
   lua_setglobal(lua, "bit");
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects
 
 #else
 
-void kv::commands::open_packaged_libraries(lua_State*) {}
+void kv::dialects::open_packaged_libraries(lua_State*) {}
 
 #endif

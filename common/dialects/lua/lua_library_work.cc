@@ -7,7 +7,7 @@
 
 #include "common/dialects/lua/lua_context.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// In Lua's registry: the usual functions that never take their first argument as a number.
@@ -201,4 +201,4 @@ std::size_t work_of_arguments(lua_State* lua, lua_Debug* event) {
   return work;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -10,7 +10,7 @@
 #include "common/dialects/lua/lua_values.h"
 #include "common/dialects/script.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr int steps_between_hooks = 8;  // on average
@@ -137,7 +137,7 @@ int compile_script(lua_State* lua) {
 }
 
 void set_words(lua_State* lua, const char* name, std::size_t first, std::size_t end) {
-  const Call& call = *context_of(lua).call;
+  const commands::Call& call = *context_of(lua).call;
   lua_createtable(lua, static_cast<int>(end - first), 0);
   for (std::size_t i = first; i < end; ++i) {
     push_string(lua, call[i]);
@@ -174,7 +174,7 @@ int describe_error(lua_State* lua) {
 
 int run_script(lua_State* lua) {
   const Script& script = entrance_of(lua).script;
-  Call& call = *context_of(lua).call;
+  commands::Call& call = *context_of(lua).call;
   constexpr std::size_t first_key = 3;
   lua_getfield(lua, LUA_REGISTRYINDEX, globals_field);
   set_words(lua, "KEYS", first_key, first_key + script.key_count);
@@ -250,4 +250,4 @@ bool LuaMachine::enter(DoorCall& call, const Script& script, lua_CFunction funct
   return entrance.has_compiled;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

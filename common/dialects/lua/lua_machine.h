@@ -10,7 +10,7 @@
 
 #include "common/dialects/lua/lua_context.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 struct Script {
   ByteView name;  // its SHA-1
@@ -41,4 +41,4 @@ class LuaMachine {
   std::unique_ptr<lua_State, decltype(&lua_close)> lua_{nullptr, lua_close};
 };
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -8,7 +8,7 @@
 
 #include "common/dialects/lua/lua_context.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 // The first bytes of values. Where a type has several sizes, the byte of the next larger one is
@@ -273,4 +273,4 @@ void add_msgpack_functions(lua_State* lua) {
   luaL_register(lua, nullptr, functions);
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

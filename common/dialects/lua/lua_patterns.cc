@@ -10,7 +10,7 @@
 
 #include "common/dialects/lua/lua_context.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr std::size_t no_match = ByteView::npos;
@@ -282,7 +282,7 @@ class Matcher {
   }
 
   lua_State* const lua_;
-  Budget& budget_;
+  commands::Budget& budget_;
   const ByteView text_;
   std::size_t count_ = 0;  // of captures_
   std::array<Capture, LUA_MAXCAPTURES> captures_{};
@@ -469,4 +469,4 @@ void add_pattern_functions(lua_State* lua) {
   luaL_register(lua, nullptr, functions);
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

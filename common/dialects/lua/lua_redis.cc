@@ -8,7 +8,7 @@
 #include "common/dialects/lua/lua_values.h"
 #include "common/dialects/script.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 /// Pushes {err=text}, as a command's error.
@@ -53,19 +53,19 @@ const char* read_arguments(lua_State* lua, std::vector<ByteView>& words) {
 
 /// Why a script can't call this; null if it can. The text may be in the buffer of `context`.
 const char* refusal_in_script(LuaContext& context) {
-  const CommandInfo* const command = command_of(context.words);
+  const commands::CommandInfo* const command = command_of(context.words);
   if (command == nullptr) {
     context.buffer = unknown_in_script_error(context.words);
     return context.buffer.c_str();
   }
-  if (!takes(*command, context.words.size())) {
+  if (!commands::takes(*command, context.words.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  if (command->access == Access::connection || command->access == Access::script ||
-      command->name == "revision") {
+  if (command->access == commands::Access::connection ||
+      command->access == commands::Access::script || command->name == "revision") {
     return "ERR This Redis command is not allowed from script";
   }
-  if (command->access == Access::writes && !context.may_write) {
+  if (command->access == commands::Access::writes && !context.may_write) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
   return nullptr;
@@ -88,7 +88,7 @@ bool call_command(lua_State* lua) {
       {context.words, context.call->items, out}, context.call->client, context.call->server};
   static_assert(std::is_trivially_destructible_v<wire::RespWriter> &&
                 std::is_trivially_destructible_v<DoorCall>);
-  commands::call(inner);
+  call(inner);
   context.budget().spend(context.buffer.size() / string_bytes_in_work);
   raise_if_stopped(lua);
   ByteView answer = context.buffer;
@@ -265,4 +265,4 @@ void add_random_functions(lua_State* lua) {
   luaL_register(lua, nullptr, functions);
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

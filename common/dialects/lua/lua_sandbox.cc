@@ -10,7 +10,7 @@
 #include "common/dialects/lua/lua_values.h"
 #include "common/dialects/script.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr const char* viewed_field =
@@ -362,4 +362,4 @@ void open_sandbox(lua_State* lua) {
   lua_getfield(lua, globals, "_G");
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -9,7 +9,7 @@
 #include "common/store/commands/collections/sorted_set.h"
 #include "common/wire/text/resp_reader.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 constexpr int result_depth_max = 1000;
@@ -219,7 +219,7 @@ bool push_answer(lua_State* lua, ByteView& answer) {
   if (kind == ':') {
     lua_pushnumber(lua, static_cast<lua_Number>(number));
   } else if (kind == ',') {
-    const double value = read_score_bound(part.text).value_or(0);
+    const double value = commands::read_score_bound(part.text).value_or(0);
     lua_newtable(lua);
     lua_pushnumber(lua, value);
     lua_setfield(lua, -2, "double");
@@ -245,4 +245,4 @@ void write_value(lua_State* lua, wire::RespWriter& out) {
   write_value_in(lua, out, 0);
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

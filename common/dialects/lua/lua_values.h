@@ -5,7 +5,7 @@
 #include "common/dialects/lua/lua_context.h"
 #include "common/dialects/parsers/resp.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// Removes one complete answer from the front of `answer` and pushes it onto the stack: a status as
 /// {ok=…}, an error as {err=…}, a map as {map=…}. Null is false in RESP2, and nil in RESP3. Returns
@@ -20,4 +20,4 @@ void push_named(lua_State* lua, const char* name, ByteView text);
 /// Whether the table at the top has such a field that is a string: then that is at the top.
 bool push_text_field(lua_State* lua, const char* name);
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

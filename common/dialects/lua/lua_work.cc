@@ -7,7 +7,7 @@
 #include <cstring>
 #include <string_view>
 
-namespace kv::commands {
+namespace kv::dialects {
 namespace {
 
 // --- Lua's structures ----------------------------------------------------------------------------
@@ -439,4 +439,4 @@ std::size_t work_of_walking(lua_State* lua, int table) {
   return slots.array_count() + 2 * slots.node_count();
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -9,7 +9,7 @@
 
 #include <lua.hpp>
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// To turn a number into text, or a short text into a number.
 inline constexpr std::size_t work_of_a_conversion = 64;
@@ -35,4 +35,4 @@ std::size_t work_of_next(lua_State* lua, int table, int key);
 /// To visit all slots of a table, also the empty ones.
 std::size_t work_of_walking(lua_State* lua, int table);
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-namespace kv::wire {
+namespace kv::dialects {
 namespace {
 
 constexpr char first_binary_byte = '\x80';
@@ -101,7 +101,7 @@ MemcacheReader::Found MemcacheReader::look(ByteView bytes) {
     split(without_end(bytes.substr(0, line_bytes_)), words_);
     const std::size_t word = words_.empty() ? 0 : length_word_of(words_[0]);
     const auto length = word > 0 && words_.size() > word
-                            ? memcache_number_of<std::uint32_t>(words_[word])
+                            ? wire::memcache_number_of<std::uint32_t>(words_[word])
                             : std::nullopt;  // a command that is malformed has no data
     has_data_ = length.has_value();
     data_bytes_ = length.value_or(0);
@@ -140,4 +140,4 @@ const std::vector<ByteView>& MemcacheReader::words(ByteView bytes) {
   return words_;
 }
 
-}  // namespace kv::wire
+}  // namespace kv::dialects

@@ -12,7 +12,7 @@
 #include "common/core/number_text.h"
 #include "common/store/commands/memcache_commands.h"
 
-namespace kv::wire {
+namespace kv::dialects {
 
 inline constexpr std::size_t memcache_key_bytes_max = commands::memcache_key_bytes_max;
 inline constexpr std::size_t memcache_line_bytes_max = 64 * 1024;
@@ -63,4 +63,4 @@ class MemcacheReader {
   std::vector<ByteView> words_;
 };
 
-}  // namespace kv::wire
+}  // namespace kv::dialects

@@ -7,7 +7,7 @@
 #include "common/core/number_text.h"
 #include "common/wire/text/resp_reader.h"
 
-namespace kv::wire {
+namespace kv::dialects {
 namespace {
 
 constexpr std::string_view line_end = "\r\n";
@@ -16,7 +16,7 @@ constexpr std::size_t words_kept_max = 1024;
 
 /// Parses the number between the kind's byte and CR LF.
 std::optional<std::int64_t> length_in(ByteView line) {
-  return integer_of(line);
+  return wire::integer_of(line);
 }
 
 bool is_blank(char byte) {
@@ -73,7 +73,7 @@ bool take_quoted(ByteView& line, Bytes& out) {
 ByteView take_resp_answer(ByteView& answers) {
   std::size_t at = 0;
   for (std::size_t missing = 1; missing > 0 && at < answers.size(); --missing) {
-    const RespPart part = read_resp_part(answers.substr(at));
+    const wire::RespPart part = wire::read_resp_part(answers.substr(at));
     at = part.is_whole() ? at + part.bytes : answers.size();
     if (part.is_aggregate() && part.length > 0) {
       missing += static_cast<std::size_t>(part.length) * (part.mark == '%' ? 2 : 1);
@@ -288,4 +288,4 @@ void RespReader::add_further_words(ByteView bytes) {
   }
 }
 
-}  // namespace kv::wire
+}  // namespace kv::dialects

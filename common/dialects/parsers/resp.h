@@ -12,7 +12,7 @@
 #include "common/dialects/parsers/short_request.h"
 #include "common/wire/text/resp_writer.h"
 
-namespace kv::wire {
+namespace kv::dialects {
 
 /// How large a request may be. Clients that have not given the password have the small limits.
 struct RespLimits {
@@ -102,4 +102,4 @@ class RespReader {
   std::optional<std::string_view> why_;
 };
 
-}  // namespace kv::wire
+}  // namespace kv::dialects

@@ -3,7 +3,7 @@
 #include "common/dialects/parsers/memcache.h"
 #include "common/wire/text/line_scan.h"
 
-namespace kv::wire {
+namespace kv::dialects {
 namespace {
 
 constexpr std::size_t crlf_bytes = 2;
@@ -54,8 +54,8 @@ bool read_short_resp(ByteView bytes, ShortRequest& request) {
            (bytes[name_at + 2] | 0x20) == name[2];
   };
   request.value = {};
-  request.gets = begins_with(bytes, "*2\r\n$3\r\n") && is_named("get");
-  if (!request.gets && !(begins_with(bytes, "*3\r\n$3\r\n") && is_named("set"))) {
+  request.gets = wire::begins_with(bytes, "*2\r\n$3\r\n") && is_named("get");
+  if (!request.gets && !(wire::begins_with(bytes, "*3\r\n$3\r\n") && is_named("set"))) {
     return false;
   }
   ByteView rest = bytes.substr(key_at);
@@ -70,18 +70,18 @@ bool read_short_memcache(ByteView bytes, ShortRequest& request) {
   constexpr std::size_t verb_bytes = 4;
   constexpr std::size_t flags_and_time_bytes = 4;
   request.value = {};
-  request.gets = begins_with(bytes, "get ");
-  if (!request.gets && !begins_with(bytes, "set ")) {
+  request.gets = wire::begins_with(bytes, "get ");
+  if (!request.gets && !wire::begins_with(bytes, "set ")) {
     return false;
   }
   ByteView rest = bytes.substr(verb_bytes);
-  request.key = rest.substr(0, key_length(rest.substr(0, memcache_key_bytes_max + 1)));
+  request.key = rest.substr(0, wire::key_length(rest.substr(0, memcache_key_bytes_max + 1)));
   rest.remove_prefix(request.key.size());
   if (request.key.empty() || request.key.size() > memcache_key_bytes_max) {
     return false;
   }
   if (!request.gets) {
-    if (!begins_with(rest, " 0 0")) {
+    if (!wire::begins_with(rest, " 0 0")) {
       return false;
     }
     rest.remove_prefix(flags_and_time_bytes);
@@ -94,7 +94,7 @@ bool read_short_memcache(ByteView bytes, ShortRequest& request) {
     rest.remove_prefix(head + length);
   }
   request.bytes = bytes.size() - rest.size() + crlf_bytes;
-  return begins_with(rest, "\r\n");
+  return wire::begins_with(rest, "\r\n");
 }
 
-}  // namespace kv::wire
+}  // namespace kv::dialects

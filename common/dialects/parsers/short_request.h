@@ -5,7 +5,7 @@
 
 #include "common/core/bytes.h"
 
-namespace kv::wire {
+namespace kv::dialects {
 
 struct ShortRequest {
   bool gets = false;
@@ -25,4 +25,4 @@ bool read_short_memcache(ByteView bytes, ShortRequest& request);
 /// else, or incomplete.
 std::size_t short_head_bytes(ByteView bytes, char kind, std::size_t& number);
 
-}  // namespace kv::wire
+}  // namespace kv::dialects

@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-namespace kv::sockets {
+namespace kv::host {
 namespace {
 
 bool turn_on(int socket, int level, int name) {
@@ -84,4 +84,4 @@ void send_from(const DatagramSource& source, msghdr& header, ControlBuffer& buff
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::host

@@ -9,7 +9,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-namespace kv::sockets {
+namespace kv::host {
 
 /// The address that an answer should come from.
 struct DatagramSource {
@@ -36,4 +36,4 @@ DatagramSource source_of_answer(msghdr& header);
 /// Makes `header` send from `source`. `buffer` must exist until the datagram is sent.
 void send_from(const DatagramSource& source, msghdr& header, ControlBuffer& buffer);
 
-}  // namespace kv::sockets
+}  // namespace kv::host

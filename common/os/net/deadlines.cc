@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kv::sockets {
+namespace kv::host {
 namespace {
 
 constexpr Duration tick_min = std::chrono::milliseconds{5};
@@ -63,4 +63,4 @@ void Deadlines::end_overdue(Wait wait) {
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::host

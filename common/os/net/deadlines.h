@@ -14,7 +14,7 @@
 #include "common/core/time.h"
 #include "common/os/net/event_loop.h"
 
-namespace kv::sockets {
+namespace kv::host {
 
 enum class Wait : std::uint8_t {
   request,   // from the first byte of a request to the last
@@ -82,4 +82,4 @@ class Deadlines {
   Alarm alarm_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::host

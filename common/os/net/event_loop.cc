@@ -11,7 +11,7 @@
 #include "common/core/check.h"
 #include "common/os/clock.h"
 
-namespace kv::sockets {
+namespace kv::host {
 
 struct EventLoop::Tasks {
   explicit Tasks(EventLoop& loop) : inbox(loop, [](std::function<void()>& task) { task(); }) {}
@@ -169,7 +169,7 @@ void EventLoop::post(std::function<void()> task) {
 void EventLoop::ring_alarms() {
   std::uint64_t times = 0;
   [[maybe_unused]] const auto got = ::read(timer_.number(), &times, sizeof times);
-  const Instant now = host::run_now();
+  const Instant now = run_now();
   while (!alarms_.empty() && alarms_.front().due_ < now) {
     const Alarm& due = alarms_.front();
     alarms_.pop_front();
@@ -182,9 +182,9 @@ void EventLoop::set_timer() {
   if (alarms_.empty()) {
     return;
   }
-  const Duration left = alarms_.front().due_ - host::run_now();
+  const Duration left = alarms_.front().due_ - run_now();
   const itimerspec at{.it_interval = {},
-                      .it_value = host::timespec_of(std::max(left, Duration{1}))};  // 0: never
+                      .it_value = timespec_of(std::max(left, Duration{1}))};  // 0: never
   check(::timerfd_settime(timer_.number(), 0, &at, nullptr) == 0);
 }
 
@@ -192,7 +192,7 @@ void Alarm::arm(Duration after) {
   if (armed()) {
     return;
   }
-  const Instant now = host::run_now();
+  const Instant now = run_now();
   due_ = now + std::min(after, Instant::max() - now);
   auto& alarms = loop_.alarms_;
   // Thousands of clients may wait with the same timeout, so it searches from both ends.
@@ -208,4 +208,4 @@ void Alarm::arm(Duration after) {
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::host

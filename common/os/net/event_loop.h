@@ -29,9 +29,7 @@
 #include "common/core/time.h"
 #include "common/os/process/descriptor.h"
 
-namespace kv::sockets {
-
-using host::Descriptor;
+namespace kv::host {
 
 /// Lets a std::unique_ptr free what libevent has made.
 template <auto release>
@@ -240,4 +238,4 @@ class Inbox final : public InboxBase {
   std::vector<T> reading_;  // only for the loop's thread
 };
 
-}  // namespace kv::sockets
+}  // namespace kv::host

@@ -14,10 +14,10 @@
 #include "common/os/net/datagram_source.h"
 #include "common/os/net/tcp_peer.h"
 
-namespace kv::sockets {
+namespace kv::host {
 namespace {
 
-using AddressList = std::span<const host::SocketAddress>;
+using AddressList = std::span<const SocketAddress>;
 
 constexpr int udp_buffer_bytes = 4 * 1024 * 1024;  // the kernel may allow less
 
@@ -32,28 +32,27 @@ bool set(const Descriptor& socket, int level, int name, int value) {
   return ::setsockopt(socket.number(), level, name, &value, sizeof value) == 0;
 }
 
-bool bind_to(const Descriptor& socket, const host::SocketAddress& address) {
+bool bind_to(const Descriptor& socket, const SocketAddress& address) {
   return ::bind(socket.number(), address.get(), address.length) == 0;
 }
 
 /// Accepted sockets inherit the options.
-bool prepare_tcp(const Descriptor& socket, const host::SocketAddress& address) {
+bool prepare_tcp(const Descriptor& socket, const SocketAddress& address) {
   return set(socket, SOL_SOCKET, SO_REUSEADDR, 1) && set(socket, IPPROTO_TCP, TCP_NODELAY, 1) &&
          probe_when_silent(socket.number()) && bind_to(socket, address) &&
          ::listen(socket.number(), SOMAXCONN) == 0;
 }
 
 /// The first socket is bound before it allows sharing, so that a port in use is noticed.
-bool prepare_udp(const Descriptor& socket, const host::SocketAddress& address, bool first,
-                 bool shared) {
+bool prepare_udp(const Descriptor& socket, const SocketAddress& address, bool first, bool shared) {
   return set(socket, SOL_SOCKET, SO_RCVBUF, udp_buffer_bytes) &&
          set(socket, SOL_SOCKET, SO_SNDBUF, udp_buffer_bytes) &&
-         (!host::is_wildcard(address) || ask_for_destinations(socket.number(), address.family())) &&
+         (!is_wildcard(address) || ask_for_destinations(socket.number(), address.family())) &&
          (first || set(socket, SOL_SOCKET, SO_REUSEPORT, 1)) && bind_to(socket, address) &&
          (!shared || set(socket, SOL_SOCKET, SO_REUSEPORT, 1));
 }
 
-void set_port(host::SocketAddress& address, std::uint16_t port) {
+void set_port(SocketAddress& address, std::uint16_t port) {
   if (address.family() == AF_INET6) {
     reinterpret_cast<sockaddr_in6*>(&address.storage)->sin6_port = htons(port);
   } else {
@@ -62,13 +61,11 @@ void set_port(host::SocketAddress& address, std::uint16_t port) {
 }
 
 /// Appends the sockets of one address, on the port of those before them. Returns 0 or an errno.
-int open_address(host::SocketAddress& address, const SocketPlan& plan,
-                 std::vector<Descriptor>& sockets) {
-  const bool only_ipv6 =
-      plan.ipv4_apart && address.family() == AF_INET6 && host::is_wildcard(address);
+int open_address(SocketAddress& address, const SocketPlan& plan, std::vector<Descriptor>& sockets) {
+  const bool only_ipv6 = plan.ipv4_apart && address.family() == AF_INET6 && is_wildcard(address);
   for (std::size_t i = 0; i < plan.count; ++i) {
     if (!sockets.empty()) {
-      set_port(address, host::address_of(sockets.front().number()).port());
+      set_port(address, address_of(sockets.front().number()).port());
     }
     Descriptor socket{::socket(address.family(), plan.type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
     const bool ready =
@@ -84,18 +81,17 @@ int open_address(host::SocketAddress& address, const SocketPlan& plan,
 }
 
 /// A hosts file may give an address twice, or beside the wildcard that includes it.
-bool is_covered(const host::SocketAddress& address, AddressList all) {
-  return std::ranges::any_of(all, [&address](const host::SocketAddress& other) {
+bool is_covered(const SocketAddress& address, AddressList all) {
+  return std::ranges::any_of(all, [&address](const SocketAddress& other) {
     const bool same = other.length == address.length &&
                       std::memcmp(other.get(), address.get(), address.length) == 0;
     return same ? &other < &address
-                : other.family() == address.family() && host::is_wildcard(other) &&
-                      !host::is_wildcard(address);
+                : other.family() == address.family() && is_wildcard(other) && !is_wildcard(address);
   });
 }
 
 /// Returns true if `error` means that the address is not one of this machine.
-bool is_lacking(const host::SocketAddress& address, int error) {
+bool is_lacking(const SocketAddress& address, int error) {
   const bool has_no_interface = address.family() == AF_INET6 && error == EINVAL;  // link-local
   return error == EAFNOSUPPORT || error == EPROTONOSUPPORT || error == EADDRNOTAVAIL ||
          has_no_interface;
@@ -103,8 +99,8 @@ bool is_lacking(const host::SocketAddress& address, int error) {
 
 OpenPort try_port(AddressList addresses, const SocketPlan& plan) {
   OpenPort port;
-  for (const host::SocketAddress& listed : addresses) {
-    host::SocketAddress address = listed;
+  for (const SocketAddress& listed : addresses) {
+    SocketAddress address = listed;
     const std::size_t before = port.sockets.size();
     const int error = is_covered(listed, addresses) ? 0 : open_address(address, plan, port.sockets);
     if (error == 0) {
@@ -124,7 +120,7 @@ OpenPort try_port(AddressList addresses, const SocketPlan& plan) {
 OpenPort open_port(AddressList addresses, SocketPlan plan) {
   check(!addresses.empty());
   plan.ipv4_apart = std::ranges::any_of(
-      addresses, [](const host::SocketAddress& address) { return address.family() == AF_INET; });
+      addresses, [](const SocketAddress& address) { return address.family() == AF_INET; });
   const int picks = addresses.front().port() == 0 ? port_picks_max : 1;
   OpenPort port = try_port(addresses, plan);
   for (int i = 1; i < picks && port.error == EADDRINUSE; ++i) {
@@ -133,9 +129,9 @@ OpenPort open_port(AddressList addresses, SocketPlan plan) {
   return port;
 }
 
-Result<std::vector<Descriptor>> open_name(const host::Endpoint& endpoint, const SocketPlan& plan,
+Result<std::vector<Descriptor>> open_name(const Endpoint& endpoint, const SocketPlan& plan,
                                           std::string_view what) {
-  const auto addresses = host::resolve(endpoint, plan.type, host::Purpose::listen);
+  const auto addresses = resolve(endpoint, plan.type, Purpose::listen);
   if (!addresses) {
     return Error{std::string{"--"}.append(what).append(": ") + addresses.error().message,
                  addresses.error().code};
@@ -156,12 +152,11 @@ OpenPort listen_at(AddressList addresses) {
   return open_port(addresses, {});
 }
 
-Result<std::vector<Descriptor>> listen_tcp_all(const host::Endpoint& endpoint,
-                                               std::string_view what) {
+Result<std::vector<Descriptor>> listen_tcp_all(const Endpoint& endpoint, std::string_view what) {
   return open_name(endpoint, {}, what);
 }
 
-Result<Descriptor> listen_tcp(const host::Endpoint& endpoint, std::string_view what) {
+Result<Descriptor> listen_tcp(const Endpoint& endpoint, std::string_view what) {
   auto sockets = listen_tcp_all(endpoint, what);
   if (!sockets) {
     return sockets.error();
@@ -169,8 +164,8 @@ Result<Descriptor> listen_tcp(const host::Endpoint& endpoint, std::string_view w
   return std::move(sockets->front());
 }
 
-Result<std::vector<Descriptor>> bind_udp(const host::Endpoint& endpoint, std::size_t count) {
+Result<std::vector<Descriptor>> bind_udp(const Endpoint& endpoint, std::size_t count) {
   return open_name(endpoint, {.type = SOCK_DGRAM, .count = count}, "udp");
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::host

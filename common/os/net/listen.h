@@ -14,7 +14,7 @@
 #include "common/os/net/event_loop.h"
 #include "common/os/sockets/address.h"
 
-namespace kv::sockets {
+namespace kv::host {
 
 /// If the port that the kernel picks is taken at another address, a server tries this many times.
 inline constexpr int port_picks_max = 64;
@@ -22,25 +22,25 @@ inline constexpr int port_picks_max = 64;
 /// The sockets of one port, in the order of their addresses. If there are none, `error` says why.
 struct OpenPort {
   std::vector<Descriptor> sockets;
-  host::SocketAddress failed_at;
+  SocketAddress failed_at;
   int error = 0;  // an errno
 };
 
 /// Listens for TCP at `addresses`, which host::resolve() gave. Accepted connections send without
 /// delay, and probe a silent client (tcp_peer.h).
-OpenPort listen_at(std::span<const host::SocketAddress> addresses);
+OpenPort listen_at(std::span<const SocketAddress> addresses);
 
 /// Listens at all addresses of a name, and returns at least one socket. Errors name the port by
 /// `what`, which is its flag.
-Result<std::vector<Descriptor>> listen_tcp_all(const host::Endpoint& endpoint,
+Result<std::vector<Descriptor>> listen_tcp_all(const Endpoint& endpoint,
                                                std::string_view what = "tcp");
 
 /// Returns only the first of those sockets. Use it for a numeric address, or to try a port.
-Result<Descriptor> listen_tcp(const host::Endpoint& endpoint, std::string_view what = "tcp");
+Result<Descriptor> listen_tcp(const Endpoint& endpoint, std::string_view what = "tcp");
 
 /// Binds `count` sockets at the first address, then `count` at the next. The kernel divides the
 /// clients among them. Fails if the port is in use, also by another program that would share it.
 /// Sockets on a wildcard address report each datagram's destination (datagram_source.h).
-Result<std::vector<Descriptor>> bind_udp(const host::Endpoint& endpoint, std::size_t count);
+Result<std::vector<Descriptor>> bind_udp(const Endpoint& endpoint, std::size_t count);
 
-}  // namespace kv::sockets
+}  // namespace kv::host

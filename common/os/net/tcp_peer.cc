@@ -8,7 +8,7 @@
 
 #include <array>
 
-namespace kv::sockets {
+namespace kv::host {
 
 bool probe_when_silent(int socket) {
   constexpr int interval_s = 10;
@@ -54,4 +54,4 @@ void discard_unread(int socket) {
   }
 }
 
-}  // namespace kv::sockets
+}  // namespace kv::host

@@ -12,7 +12,7 @@
 
 #include "common/core/time.h"
 
-namespace kv::sockets {
+namespace kv::host {
 
 /// A machine that owes an acknowledgement and is silent for so long has vanished.
 inline constexpr std::chrono::seconds peer_silence_max{120};
@@ -43,4 +43,4 @@ std::size_t unread_bytes(int socket);
 /// Drops those bytes. Call it before a close that can't wait: unread input causes a reset.
 void discard_unread(int socket);
 
-}  // namespace kv::sockets
+}  // namespace kv::host

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 using std::chrono::milliseconds;
@@ -141,4 +141,4 @@ bool Clocks::may_stand_still(Instant from, Instant to) const {
          });
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

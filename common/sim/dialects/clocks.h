@@ -15,7 +15,7 @@
 #include "common/replica/members/cluster_clock.h"
 #include "common/sim/world.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class Clocks {
  public:
@@ -74,4 +74,4 @@ class Clocks {
   std::vector<Instant> time_lost_at_;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -6,7 +6,7 @@
 
 #include "common/core/number_text.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 constexpr const char* increment_script = "return redis.call('incr', KEYS[1])";
@@ -64,4 +64,4 @@ void Counters::on_answer(Counter& counter, const Answer& answer) {
   counter.least = count;
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

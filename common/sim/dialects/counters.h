@@ -16,7 +16,7 @@
 
 #include "common/sim/dialects/doors.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class Counters {
  public:
@@ -43,4 +43,4 @@ class Counters {
   std::deque<Counter> counters_;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -9,7 +9,7 @@
 #include "common/store/views/store_view.h"
 #include "common/wire/text/resp_reader.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 constexpr std::uint64_t short_history_bytes = 4096;
@@ -80,7 +80,7 @@ class Doors::Door final : public Service {
     feeds_.emplace_back(home_.random_.chance(0.3) ? short_history_bytes : history_bytes_default);
   }
 
-  commands::Runner runner;
+  dialects::Runner runner;
 
  private:
   Doors& home_;
@@ -89,7 +89,7 @@ class Doors::Door final : public Service {
   std::deque<ChangeFeed> feeds_;
 };
 
-class Doors::Connection final : private commands::Owner {
+class Doors::Connection final : private dialects::Owner {
  public:
   Connection(Doors& home, Door& door)
       : home_(home), door_(door), conversation_(home.server_, {.id = home.connections_.size()}) {}
@@ -112,7 +112,7 @@ class Doors::Connection final : private commands::Owner {
     }
   }
 
-  commands::Runner& runner() override { return door_.runner; }
+  dialects::Runner& runner() override { return door_.runner; }
   Service::Done later() override {
     return [this](const Reply& reply) {
       home_.after({}, [this, reply] {
@@ -135,7 +135,7 @@ class Doors::Connection final : private commands::Owner {
 
   Doors& home_;
   Door& door_;
-  commands::RespConversation conversation_;
+  dialects::RespConversation conversation_;
   Bytes output_;
   std::vector<Answer> answers_;
   std::size_t wanted_ = 0;
@@ -186,7 +186,7 @@ Doors::Connection& Doors::connect_alone(NodeId node, Observer observer) {
   return *connections_.emplace_back(std::make_unique<Connection>(*this, *doors_.back()));
 }
 
-commands::Runner& Doors::runner_of(NodeId node) {
+dialects::Runner& Doors::runner_of(NodeId node) {
   return doors_.at(node.value - 1)->runner;
 }
 
@@ -203,7 +203,7 @@ void Doors::ask(Connection& connection, const std::vector<Words>& commands, Then
       then(answers);
     });
   });
-  const Duration limit = commands::Runner::job_time_max + 2 * timeout;
+  const Duration limit = dialects::Runner::job_time_max + 2 * timeout;
   after(static_cast<int>(commands.size()) * limit, [=, this, name = commands.back().front()] {
     if (!*has_ended) {
       world_.fail("every_request_ends", "the command " + name +
@@ -261,4 +261,4 @@ void Doors::finish(std::uint64_t request, const Reply& reply) {
   }
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

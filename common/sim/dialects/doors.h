@@ -16,7 +16,7 @@
 #include "common/sim/guests.h"
 #include "common/sim/world.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 /// An answer in RESP2, Redis's wire protocol.
 struct Answer {
@@ -55,7 +55,7 @@ class Doors {
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
   /// Returns the Runner that executes the node's Redis commands. Classes that implement their own
   /// connections use this function instead of connect().
-  commands::Runner& runner_of(NodeId node);
+  dialects::Runner& runner_of(NodeId node);
   /// Sends one command to the node's replica, as a server does for UDP and RPC clients. With
   /// sim::in_process_bit in `id_bits`, commands arrive in order and without loss, as they do from a
   /// connection of the line protocol.
@@ -83,7 +83,7 @@ class Doors {
   Random random_;
   const std::uint32_t nodes_;
   Clocks clocks_;
-  commands::Server server_;
+  dialects::Server server_;
   std::vector<std::unique_ptr<Door>> doors_;  // one for each node, then those of connect_alone()
   std::vector<std::unique_ptr<Connection>> connections_;
   std::map<std::uint32_t, std::function<void()>> tasks_;
@@ -97,4 +97,4 @@ class Doors {
   bool has_run_script_ = false;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

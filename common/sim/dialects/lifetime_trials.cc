@@ -4,7 +4,7 @@
 
 #include "common/core/number_text.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 using std::chrono::milliseconds;
@@ -137,4 +137,4 @@ void LifetimeTrials::judge_time(Instant call, const Answer& time) {
   }
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

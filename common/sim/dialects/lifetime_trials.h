@@ -13,7 +13,7 @@
 
 #include "common/sim/dialects/doors.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class LifetimeTrials {
  public:
@@ -47,4 +47,4 @@ class LifetimeTrials {
   std::deque<Lifetime> lifetimes_;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -6,10 +6,10 @@
 #include "common/dialects/line/line_conversation.h"
 #include "common/replica/loop/main_loop.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
-using sockets::LineConversation;
+using dialects::LineConversation;
 
 constexpr int line_client_pairs = 3;
 constexpr int requests_of_a_line_client = 30;
@@ -18,7 +18,7 @@ constexpr std::uint64_t line_keys = 3;
 }  // namespace
 
 /// A client with one connection to one process of a node.
-class LinePipelines::Client final : public sockets::LineOwner {
+class LinePipelines::Client final : public dialects::LineOwner {
  public:
   Client(LinePipelines& home, NodeId node, Duration pause_max)
       : home_(home),
@@ -165,4 +165,4 @@ void LinePipelines::check_revision(const std::string& value, Revision revision) 
   }
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

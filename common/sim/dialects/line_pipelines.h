@@ -16,7 +16,7 @@
 
 #include "common/sim/dialects/doors.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class LinePipelines {
  public:
@@ -45,4 +45,4 @@ class LinePipelines {
   std::optional<std::string> wrong_;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

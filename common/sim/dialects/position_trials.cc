@@ -6,7 +6,7 @@
 #include "common/core/number_text.h"
 #include "common/kv/replica.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 constexpr int asks_in_a_run = 8;
@@ -239,4 +239,4 @@ void PositionTrials::judge_race(int races_left) {
   });
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

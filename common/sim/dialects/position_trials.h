@@ -23,7 +23,7 @@
 #include "common/store/backup/restored_state.h"
 #include "common/store/store.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 /// Returns three other keys whose erasure raises the revision that a store reports for the absent
 /// `key`. Erasing thousands of random keys would have the same effect, because a store remembers
@@ -73,4 +73,4 @@ class PositionTrials {
   std::size_t racers_ = 0;  // the clients of this race that have not finished
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -16,7 +16,7 @@
 #include "common/sim/dialects/subscribers.h"
 #include "common/sim/dialects/watchers.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 using std::chrono::milliseconds;
@@ -548,4 +548,4 @@ std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> bra
   return branches;
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -17,7 +17,7 @@
 
 #include "common/sim/protocol.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 inline constexpr const char* flag_help =
     "adds clients that send Redis commands, and makes some nodes' clocks wrong";
@@ -28,4 +28,4 @@ std::unique_ptr<sim::Protocol> with_resp_clients(std::unique_ptr<sim::Protocol> 
 /// Adds the rare branches that runs with these clients must reach, if `wanted` is true.
 std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> branches, bool wanted);
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -4,7 +4,7 @@
 
 #include "common/kv/program.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 constexpr int trials = 2;
@@ -100,4 +100,4 @@ void ScriptTrials::observe(const Command& command, const Reply& reply) {
   }
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

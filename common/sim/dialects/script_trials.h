@@ -16,7 +16,7 @@
 
 #include "common/sim/dialects/doors.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class ScriptTrials {
  public:
@@ -49,4 +49,4 @@ class ScriptTrials {
   int losses_ = 0;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -6,7 +6,7 @@
 
 #include "common/core/result.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 using Result = Observed::Result;
@@ -144,4 +144,4 @@ std::optional<std::string> find_anomaly(const std::vector<Observed>& history) {
   return orders.find_cycle();
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -14,7 +14,7 @@
 
 #include "common/core/time.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 struct ObjectRead {
   std::string object;
@@ -38,4 +38,4 @@ struct Observed {
 /// Describes an anomaly in a few lines. Returns nothing if the history is strictly serializable.
 std::optional<std::string> find_anomaly(const std::vector<Observed>& history);
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -5,7 +5,7 @@
 
 #include "common/store/commands/glob.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 using Messages = std::deque<Published>;
@@ -103,4 +103,4 @@ SubscriberHistory::Bounds SubscriberHistory::bounds_of(const Count& count) const
   return bounds;
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

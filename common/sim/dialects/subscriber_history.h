@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 /// Logical time: an event's index among all events that the clients saw.
 using Tick = std::uint64_t;
@@ -70,4 +70,4 @@ struct SubscriberHistory {
   std::deque<Subscribed> subscriptions;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

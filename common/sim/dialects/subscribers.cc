@@ -7,7 +7,7 @@
 #include "common/core/number_text.h"
 #include "common/dialects/events/listener.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 constexpr int subscriber_count = 4;
@@ -33,13 +33,13 @@ bool is_reliable(const sim::NetworkConfig& network) {
 }  // namespace
 
 /// A connection whose client can stop reading.
-class Subscribers::Socket final : private commands::Owner {
+class Subscribers::Socket final : private dialects::Owner {
  public:
   Socket(Doors& doors, Process& process, std::uint64_t id,
          std::function<void(const Answer&)> on_answer)
       : doors_(doors),
         runner_(doors.runner_of(process.node)),
-        conversation_(std::in_place, process.server, commands::Client{.id = id}),
+        conversation_(std::in_place, process.server, dialects::Client{.id = id}),
         on_answer_(std::move(on_answer)) {}
 
   void send(const std::vector<Words>& commands) {
@@ -67,12 +67,12 @@ class Subscribers::Socket final : private commands::Owner {
     for (ByteView rest = output; !rest.empty() && conversation_;) {
       on_answer_(read_answer(rest));
     }
-    if (state == commands::Conversation::State::finished && conversation_) {
+    if (state == dialects::Conversation::State::finished && conversation_) {
       on_close();
     }
   }
 
-  commands::Runner& runner() override { return runner_; }
+  dialects::Runner& runner() override { return runner_; }
   Service::Done later() override {
     return [this](const Reply& reply) {
       doors_.after({}, [this, reply] {
@@ -95,8 +95,8 @@ class Subscribers::Socket final : private commands::Owner {
   }
 
   Doors& doors_;
-  commands::Runner& runner_;
-  std::optional<commands::RespConversation> conversation_;
+  dialects::Runner& runner_;
+  std::optional<dialects::RespConversation> conversation_;
   const std::function<void(const Answer&)> on_answer_;
   Bytes output_;
   int stalls_ = 0;
@@ -233,7 +233,7 @@ void Subscribers::ask(Client& client, const Words& words, std::vector<Subscribed
   client.concerned = std::move(concerned);
   client.asked_at = world_.now();
   client.socket->send({words});
-  const Duration limit = 2 * commands::Listener::step_time_max + 2 * Doors::timeout + 4 * step_;
+  const Duration limit = 2 * dialects::Listener::step_time_max + 2 * Doors::timeout + 4 * step_;
   doors_.after(limit, [this, &client, asked_at = world_.now()] {
     if (!client.command.empty() && client.asked_at == asked_at) {
       world_.fail("every_request_ends", "the command " + client.command +
@@ -294,7 +294,7 @@ void Subscribers::handle_close(Client& client) {
   const bool has_gap = processes_[client.process].gap_at > client.connected;
   const bool subscribes = client.command == "SUBSCRIBE" || client.command == "PSUBSCRIBE";
   const Duration tries_for =
-      subscribes ? commands::Listener::read_retry_interval : commands::Listener::step_time_max;
+      subscribes ? dialects::Listener::read_retry_interval : dialects::Listener::step_time_max;
   const bool is_out = !client.command.empty() && world_.now() >= client.asked_at + tries_for;
   if (!has_gap && !is_out) {
     world_.fail("a_subscriber_is_closed_for_a_reason",
@@ -433,4 +433,4 @@ std::optional<std::string> Subscribers::judge() const {
   return history_.find_wrong_message(world_.marks.contains("a message is in doubt;"));
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -23,7 +23,7 @@
 #include "common/sim/dialects/doors.h"
 #include "common/sim/dialects/subscriber_history.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class Subscribers {
  public:
@@ -43,7 +43,7 @@ class Subscribers {
   struct Process {
     NodeId node;
     std::shared_ptr<SubscriberCounts> counts;
-    commands::Server server{};
+    dialects::Server server{};
     /// When the process's feed of changes last restarted, which may have lost messages.
     Tick gap_at = 0;
   };
@@ -94,4 +94,4 @@ class Subscribers {
   bool winds_down_ = false;
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

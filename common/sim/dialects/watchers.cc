@@ -4,7 +4,7 @@
 #include <array>
 #include <map>
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 namespace {
 
 constexpr int watcher_count = 4;
@@ -251,4 +251,4 @@ std::optional<std::string> Watchers::find_missed(const Span& span) const {
   return std::nullopt;
 }
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

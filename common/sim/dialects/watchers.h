@@ -21,7 +21,7 @@
 #include "common/kv/change.h"
 #include "common/sim/dialects/doors.h"
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 
 class Watchers {
  public:
@@ -77,4 +77,4 @@ class Watchers {
   std::vector<Change> reads_;  // the results of reads; their positions have only a revision
 };
 
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

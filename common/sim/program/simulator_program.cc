@@ -21,7 +21,7 @@ ProtocolTraits traits_of_all_runs(const DrawOptions& draw, Features possible) {
   std::vector<RareBranch>& branches = traits.branches;
   branches =
       possible.has(Feature::operated) ? with_common_branches(branches) : std::vector<RareBranch>{};
-  branches = commands_sim::with_resp_branches(branches, possible.has(Feature::commands));
+  branches = dialects_sim::with_resp_branches(branches, possible.has(Feature::commands));
   if (possible.has(Feature::restores)) {
     const std::vector<RareBranch> more = traits_of_restores(traits).branches;
     branches.insert(branches.end(), more.begin(), more.end());
@@ -34,7 +34,7 @@ std::unique_ptr<Protocol> make_protocol(const ChosenProtocol& chosen, Features f
   if (features.has(Feature::restores)) {
     dynamic_cast<OperatedProtocol&>(*protocol).operate_by_restores();
   }
-  return commands_sim::with_resp_clients(std::move(protocol), features.has(Feature::commands));
+  return dialects_sim::with_resp_clients(std::move(protocol), features.has(Feature::commands));
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ SimulatorProgram::SimulatorProgram(const std::string& name, const std::string& p
   flags_.topic("Runs");
   add_seed_flags(flags_, options_);
   flags_.topic("Features (each seed draws some, unless you name them)");
-  flags_.add_switch("--commands", commands_, commands_sim::flag_help);
+  flags_.add_switch("--commands", commands_, dialects_sim::flag_help);
   flags_.add_switch("--operated", operated_,
                     "an operator adds, removes and replaces members all the time");
   flags_.add_switch("--restores", options_.restores, restores_help);

@@ -12,7 +12,7 @@
 #include "common/store/service/evictor.h"
 #include "common/store/service/store_service.h"
 
-namespace kv::sockets {
+namespace kv {
 
 enum class WhenFull : std::uint8_t { refuse, evict };
 
@@ -68,4 +68,4 @@ struct Backend {
   std::unique_ptr<Deduplicator> once;  // the front door calls this one
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

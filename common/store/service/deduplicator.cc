@@ -8,7 +8,7 @@
 #include "common/core/hash.h"
 #include "common/kv/request_hash.h"
 
-namespace kv::sockets {
+namespace kv {
 namespace {
 
 /// True if an operation with this result may have changed something, or would have the same result
@@ -138,4 +138,4 @@ std::size_t Deduplicator::bytes() const {
   return sum;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv

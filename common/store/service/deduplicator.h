@@ -26,7 +26,7 @@
 #include "common/kv/service.h"
 #include "common/store/service/id_table.h"
 
-namespace kv::sockets {
+namespace kv {
 
 /// The class is as thread-safe as the inner service. IDs are divided into shards with one lock
 /// each. A write runs without that lock, so only its own retries wait here for its result.
@@ -103,4 +103,4 @@ class Deduplicator final : public Service {
   std::function<void(const Origin&)> repetition_observer_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

@@ -11,7 +11,7 @@
 #include "common/kv/command_bytes.h"
 #include "common/store/commands/execute.h"
 
-namespace kv::sockets {
+namespace kv {
 namespace {
 
 /// One eviction erases about this share of the limit at most.
@@ -209,4 +209,4 @@ bool Evictor::evict_some() {
   return count > 0;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv

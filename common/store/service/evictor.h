@@ -11,7 +11,7 @@
 #include "common/kv/service.h"
 #include "common/store/service/key_ages.h"
 
-namespace kv::sockets {
+namespace kv {
 
 /// It may be used from as many threads at once as the inner service.
 class Evictor final : public Service {
@@ -51,4 +51,4 @@ class Evictor final : public Service {
   std::atomic<std::uint64_t> mean_item_bytes_{UINT64_MAX};  // at the last eviction
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

@@ -5,7 +5,7 @@
 #include "common/kv/program.h"
 #include "common/kv/scan.h"
 
-namespace kv::sockets {
+namespace kv {
 namespace {
 
 /// This is longer than the previous replica needs for a pause and an erasure.
@@ -29,7 +29,7 @@ Command erasure_of_all() {
 
 }  // namespace
 
-ExpirySweeper::ExpirySweeper(EventLoop& loop, Service& items, Pace pace)
+ExpirySweeper::ExpirySweeper(host::EventLoop& loop, Service& items, Pace pace)
     : items_(items),
       pace_(std::move(pace)),
       pages_(loop, [this](const Reply& page) { erase(page); }),
@@ -87,4 +87,4 @@ void ExpirySweeper::erase(const Reply& page) {
                 [this](const Reply& reply) { erasures_.put(reply.status); });
 }
 
-}  // namespace kv::sockets
+}  // namespace kv

@@ -17,7 +17,7 @@
 #include "common/os/net/event_loop.h"
 #include "common/replica/members/members.h"
 
-namespace kv::sockets {
+namespace kv {
 
 /// Use it on its loop's thread. Create and start it before the loop runs. Destroy it after the loop
 /// has ended and `items` has answered everything.
@@ -39,7 +39,7 @@ class ExpirySweeper {
   static std::chrono::milliseconds overdue_at(NodeId self, const MemberList& list,
                                               bool has_leaders);
 
-  ExpirySweeper(EventLoop& loop, Service& items, Pace pace);
+  ExpirySweeper(host::EventLoop& loop, Service& items, Pace pace);
 
   void start() { alarm_.arm(pace_.pause); }
   void stop();
@@ -55,9 +55,9 @@ class ExpirySweeper {
   std::uint64_t expiring_before_ = UINT64_MAX;  // at the last page, unless it has paused since
   bool stopped_ = false;
   std::atomic<bool> is_store_full_{false};
-  Inbox<Reply> pages_;
-  Inbox<Status> erasures_;
-  Alarm alarm_;
+  host::Inbox<Reply> pages_;
+  host::Inbox<Status> erasures_;
+  host::Alarm alarm_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

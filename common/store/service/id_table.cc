@@ -5,7 +5,7 @@
 
 #include "common/core/check.h"
 
-namespace kv::sockets {
+namespace kv {
 namespace {
 
 std::uint32_t filter_bit_of(std::uint32_t id_high) {
@@ -90,4 +90,4 @@ std::size_t IdTable::memory_bytes() const {
          buckets_.capacity() * sizeof(Bucket);
 }
 
-}  // namespace kv::sockets
+}  // namespace kv

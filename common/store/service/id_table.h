@@ -17,7 +17,7 @@
 
 #include "common/kv/command.h"
 
-namespace kv::sockets {
+namespace kv {
 
 /// 96 bits of the hash of an ID. The table takes IDs with equal hashes for the same ID.
 struct IdHash {
@@ -83,4 +83,4 @@ class IdTable {
   std::uint32_t size_ = 0;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

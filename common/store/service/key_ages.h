@@ -14,7 +14,7 @@
 #include "common/core/bytes.h"
 #include "common/core/hash.h"
 
-namespace kv::sockets {
+namespace kv {
 
 /// Any number of threads may use it at once.
 class KeyAges {
@@ -61,4 +61,4 @@ class KeyAges {
   std::atomic<std::uint64_t> uses_{0};
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <thread>
 
-namespace kv::sockets {
+namespace kv {
 
 /// The wait follows the monotonic clock, so a wall clock that is set back holds up no write.
 LocalEpoch epoch_of_now() {
@@ -53,4 +53,4 @@ ChangeFeed* ShardedStoreService::feed() {
   return &feed_;
 }
 
-}  // namespace kv::sockets
+}  // namespace kv

@@ -14,7 +14,7 @@
 #include "common/store/sharded_store.h"
 #include "common/store/store.h"
 
-namespace kv::sockets {
+namespace kv {
 
 /// The epoch of a store that starts now.
 LocalEpoch epoch_of_now();
@@ -127,4 +127,4 @@ class ShardedStoreService final : public Service {
   std::once_flag has_feed_;
 };
 
-}  // namespace kv::sockets
+}  // namespace kv

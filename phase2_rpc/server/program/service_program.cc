@@ -21,9 +21,9 @@ namespace kv::rpc {
 namespace {
 
 /// Phase 2 adds an RPC port to what all servers share.
-class RpcParts final : public sockets::Server::Parts {
+class RpcParts final : public server::Server::Parts {
  public:
-  RpcParts(sockets::Server& shared, const ServiceSettings& settings, Served served,
+  RpcParts(server::Server& shared, const ServiceSettings& settings, Served served,
            std::uint64_t seed)
       : shared_(shared), settings_(settings), served_(std::move(served)), seed_(seed) {}
 
@@ -55,7 +55,7 @@ class RpcParts final : public sockets::Server::Parts {
     return &service;
   }
 
-  sockets::FrontDoorOptions door_options() override {
+  server::FrontDoorOptions door_options() override {
     return {.threads = settings_.server.threads,
             .connections_max = settings_.connections_max,
             .drain_timeout = settings_.drain_timeout,
@@ -112,7 +112,7 @@ class RpcParts final : public sockets::Server::Parts {
     return settings_.server.rpc.off ? "off" : host::to_text(rpc_->address());
   }
 
-  sockets::Server& shared_;
+  server::Server& shared_;
   const ServiceSettings& settings_;
   const Served served_;
   const std::uint64_t seed_;
@@ -150,7 +150,7 @@ int run_service(const std::string& program, const std::string& log_context,
                 const ServiceSettings& settings,
                 const std::function<Result<Served>(host::Log&, std::uint64_t seed)>& open) {
   const auto make_parts =
-      [&](sockets::Server& server) -> Result<std::unique_ptr<sockets::Server::Parts>> {
+      [&](server::Server& server) -> Result<std::unique_ptr<server::Server::Parts>> {
     const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
     Result<Served> served = open(server.log(), seed);
     if (!served) {
@@ -158,8 +158,8 @@ int run_service(const std::string& program, const std::string& log_context,
     }
     return std::make_unique<RpcParts>(server, settings, std::move(*served), seed);
   };
-  return sockets::run_server(program, settings.drain_timeout,
-                             {settings.server, log_context, make_parts});
+  return server::run_server(program, settings.drain_timeout,
+                            {settings.server, log_context, make_parts});
 }
 
 }  // namespace kv::rpc

@@ -11,7 +11,7 @@
 #include "phase2_rpc/method.h"
 #include "phase2_rpc/server/dispatcher.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 struct BackupAnswer {
   Reply reply;  // the store's reply to the step; BackupChunk describes its value
@@ -31,7 +31,7 @@ struct BackupAnswer {
 
 /// Send all steps of one backup to the same replica. The RPC client never retries this method, so
 /// the caller must do that, as BackupStep describes.
-inline constexpr Method<BackupStep, BackupAnswer> backup_read{
-    .id = 13, .name = "backup.read", .safety = Safety::never};
+inline constexpr rpc::Method<BackupStep, BackupAnswer> backup_read{
+    .id = 13, .name = "backup.read", .safety = rpc::Safety::never};
 
-}  // namespace kv::rpc
+}  // namespace kv::server

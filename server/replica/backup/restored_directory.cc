@@ -6,7 +6,7 @@
 
 #include "common/os/disk/directory_owner.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 Result<std::string> restored_from(host::Disk& disk, const std::string& directory) {
   std::string line;
@@ -50,4 +50,4 @@ Result<> check_restored_for(host::Disk& disk, const std::string& directory,
                   directory, line, owner)};
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -8,7 +8,7 @@
 #include "common/os/disk/disk.h"
 #include "common/replica/members/descent.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// A restore writes this file first, and renames it to `restored_file` as its last step.
 inline constexpr const char* restoring_file = "restoring";
@@ -27,4 +27,4 @@ Result<bool> was_restored_alone(host::Disk& disk, const std::string& directory);
 Result<> check_restored_for(host::Disk& disk, const std::string& directory,
                             const std::string& owner);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <system_error>
 
-namespace kv::rpc {
+namespace kv::server {
 
 void DiskUsage::start(const std::string& directory, std::uint64_t bytes_max) {
   measure(directory, bytes_max);
@@ -40,4 +40,4 @@ void DiskUsage::append_to(std::vector<host::Metric>& metrics) const {
          free_bytes_);
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -10,7 +10,7 @@
 #include "common/os/metric.h"
 #include "server/replica/health/ticker.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 class DiskUsage {
  public:
@@ -29,4 +29,4 @@ class DiskUsage {
   Ticker ticker_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

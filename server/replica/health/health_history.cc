@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace kv::rpc {
+namespace kv::server {
 
 void HealthHistory::look(Instant now, const Counts& counts) {
   if (was_paused(now)) {
@@ -57,4 +57,4 @@ HealthHistory::Summary HealthHistory::summary(Instant now) const {
           .probe_failure = probe_failure_};
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -15,7 +15,7 @@
 #include "common/core/time.h"
 #include "common/kv/command.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Use it from one thread at a time.
 class HealthHistory {
@@ -69,4 +69,4 @@ class HealthHistory {
   Instant disk_progress_at_{};
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -8,7 +8,7 @@
 #include "common/core/turn_budget.h"
 #include "common/kv/failure_reason.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 using Offer = ServerHealth::Offer;
@@ -235,4 +235,4 @@ Dismissals::Whom Dismissals::due(Instant now, const ServerHealth& health) {
   return std::exchange(has_served_, false) ? Whom::all : Whom::earlier;
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -14,7 +14,7 @@
 #include "server/replica/health/health_history.h"
 #include "server/replica/peers/peer_contact.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Everything that is known about a replica's health at one moment.
 struct HealthSigns {
@@ -67,4 +67,4 @@ class Dismissals {
   Instant next_at_{};
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -6,7 +6,7 @@
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 /// Returns how many reads and writes were served. Pings are subtracted, because they need no round
@@ -20,7 +20,7 @@ std::uint64_t served_by(const host::ReplicaCounts& counts) {
   return answers - std::min(answers, counts.pings.read());
 }
 
-RespReport resp_report_of(const sockets::FrontDoor& door) {
+RespReport resp_report_of(const FrontDoor& door) {
   const auto bound = host::read_endpoint(host::to_text(door.resp()));
   if (door.resp().length == 0 || !bound) {
     return {};
@@ -46,7 +46,7 @@ void await_first_contacts(const RpcPeerTransport& transport) {
 
 }  // namespace
 
-void HealthWatch::start(sockets::FrontDoor& door) {
+void HealthWatch::start(FrontDoor& door) {
   resp_ = resp_report_of(door);
   if (resp_.port != 0) {
     await_first_contacts(sources_.transport);
@@ -103,7 +103,7 @@ HealthSigns HealthWatch::signs() const {
   return signs;
 }
 
-void HealthWatch::publish(sockets::FrontDoor& door) {
+void HealthWatch::publish(FrontDoor& door) {
   const HealthSigns seen = signs();
   const ServerHealth health = health_of(setup(), seen);
   sources_.trouble = trouble_of(setup(), seen);
@@ -124,7 +124,7 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
   }
 }
 
-void HealthWatch::guide_clients(sockets::FrontDoor& door, const HealthSigns& seen) {
+void HealthWatch::guide_clients(FrontDoor& door, const HealthSigns& seen) {
   resp_.takes_writes = door.redis_health().offer == ServerHealth::Offer::writes;
   sources_.send_to_peers(resp_);
   SentinelRules::Verdict verdict = sentinel_rules_.look(setup(), seen, resp_.takes_writes);
@@ -135,4 +135,4 @@ void HealthWatch::guide_clients(sockets::FrontDoor& door, const HealthSigns& see
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -19,7 +19,7 @@
 #include "server/replica/peers/peer_transport.h"
 #include "server/replica/peers/peer_watch.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Call start() and stop() from one thread. Destroy the watch only after the host has stopped.
 class HealthWatch {
@@ -44,7 +44,7 @@ class HealthWatch {
   /// Call start() before `door` starts, so that the first Sentinel client learns of the peers. If
   /// `door` has a Redis port, the call waits up to first_contact_timeout for the peers. `door` must
   /// exist until stop().
-  void start(sockets::FrontDoor& door);
+  void start(FrontDoor& door);
   /// Stops the watch's thread. From then on, health() reports the replica as unhealthy.
   void stop();
 
@@ -55,8 +55,8 @@ class HealthWatch {
   const ReplicaSetup& setup() const { return sources_.peers.setup(); }
   HealthSigns signs() const;
   void probe();
-  void publish(sockets::FrontDoor& door);
-  void guide_clients(sockets::FrontDoor& door, const HealthSigns& seen);
+  void publish(FrontDoor& door);
+  void guide_clients(FrontDoor& door, const HealthSigns& seen);
 
   const Sources sources_;
   std::atomic<bool> stopping_{false};
@@ -69,4 +69,4 @@ class HealthWatch {
   Ticker ticker_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

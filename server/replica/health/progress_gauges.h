@@ -7,7 +7,7 @@
 #include "common/kv/replica.h"
 #include "common/replica/threads/replica_host.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 struct ReplicaProgress {
   std::uint64_t applied_entries = 0;
@@ -38,4 +38,4 @@ inline std::vector<host::ReplicaGauge> with_progress(ReplicaProgress (*read)(con
   return gauges;
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

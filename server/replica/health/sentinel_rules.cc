@@ -11,7 +11,7 @@
 #include "common/core/transformed.h"
 #include "common/os/sockets/address.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 std::string sentinel_id(NodeId node, std::uint64_t disk) {
@@ -254,4 +254,4 @@ void SentinelRules::repeat_if_due(const HealthSigns& signs, const Successors& kn
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

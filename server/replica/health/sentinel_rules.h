@@ -17,7 +17,7 @@
 #include "server/replica/diagnosis.h"
 #include "server/replica/health/health_rules.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Use it from one thread.
 class SentinelRules {
@@ -61,4 +61,4 @@ class SentinelRules {
   std::optional<RespAddress> last_from_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

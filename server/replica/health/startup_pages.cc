@@ -4,24 +4,23 @@
 
 #include "common/os/process/thread_name.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 StartupPages::StartupPages(const host::ServerFlags& server, const host::Credentials& credentials) {
   if (server.http.off || server.http.port == 0) {
     return;
   }
-  auto loop = sockets::EventLoop::open();
+  auto loop = host::EventLoop::open();
   if (!loop) {
     return;
   }
   loop_ = std::move(*loop);
-  sockets::HttpPages pages;
+  HttpPages pages;
   pages.why_unhealthy = [] {
     return "this replica is starting: it loads its snapshot and replays its journal";
   };
-  auto http =
-      sockets::HttpServer::listen(loop_->base(), server.http, std::move(pages), {},
-                                  server.tls_ports.http ? credentials.server_tls() : nullptr);
+  auto http = HttpServer::listen(loop_->base(), server.http, std::move(pages), {},
+                                 server.tls_ports.http ? credentials.server_tls() : nullptr);
   if (!http) {
     return;
   }
@@ -39,4 +38,4 @@ StartupPages::~StartupPages() {
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

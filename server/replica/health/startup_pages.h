@@ -10,7 +10,7 @@
 #include "common/os/sockets/credentials.h"
 #include "server/http/http_server.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// The pages are served on a separate thread. Destroy this object before the front door (the
 /// server's client ports) opens the same port.
@@ -25,9 +25,9 @@ class StartupPages {
   ~StartupPages();
 
  private:
-  std::unique_ptr<sockets::EventLoop> loop_;
-  std::unique_ptr<sockets::HttpServer> http_;
+  std::unique_ptr<host::EventLoop> loop_;
+  std::unique_ptr<HttpServer> http_;
   std::thread thread_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -4,7 +4,7 @@
 
 #include "common/os/process/thread_name.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 void Ticker::start(const char* thread_name, Duration pause, std::function<void()> tick) {
   thread_ = std::thread{[this, thread_name, pause, tick = std::move(tick)] {
@@ -34,4 +34,4 @@ bool Ticker::sleep_unless_stopping(Duration pause) {
   return !woken_.wait_for(lock, pause, [this]() QUINTET_REQUIRES(mutex_) { return stopping_; });
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

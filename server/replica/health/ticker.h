@@ -8,7 +8,7 @@
 #include "common/core/mutex.h"
 #include "common/core/time.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Call start() and stop() from one thread.
 class Ticker {
@@ -33,4 +33,4 @@ class Ticker {
   std::thread thread_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -6,7 +6,7 @@
 
 #include "common/os/disk/directory_owner.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 constexpr const char* founded_file = "founded";
@@ -120,4 +120,4 @@ bool began_as_founder(host::Disk& disk, const std::string& directory) {
   return !first_founders(disk, directory).empty();
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

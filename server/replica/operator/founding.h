@@ -14,7 +14,7 @@
 #include "common/core/result.h"
 #include "common/os/disk/disk.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Returns a line such as `nodes 1,2,3`, as a data directory stores it.
 std::string founders_line(const std::vector<NodeId>& founders);
@@ -56,4 +56,4 @@ std::vector<NodeId> first_founders(host::Disk& disk, const std::string& director
 /// Whether the replica on `directory` first started as a founder, with or without --found.
 bool began_as_founder(host::Disk& disk, const std::string& directory);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

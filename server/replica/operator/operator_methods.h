@@ -12,7 +12,7 @@
 #include "phase2_rpc/method.h"
 #include "phase2_rpc/standard_methods.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// The answer of server.status. The metrics, the disk's state and the member lists can be a second
 /// old.
@@ -67,8 +67,8 @@ struct ServerStatus {
   }
 };
 
-inline constexpr Method<Nothing, ServerStatus> server_status{
-    .id = 3, .name = "server.status", .safety = Safety::idempotent};
+inline constexpr rpc::Method<rpc::Nothing, ServerStatus> server_status{
+    .id = 3, .name = "server.status", .safety = rpc::Safety::idempotent};
 
 /// Kills or restarts one role of the replica.
 struct RoleChange {
@@ -84,17 +84,17 @@ struct RoleChange {
 };
 
 /// host::ReplicaHost::kill_role() describes the Reply.
-inline constexpr Method<RoleChange, Reply> roles_change{
-    .id = 14, .name = "roles.change", .safety = Safety::never};
+inline constexpr rpc::Method<RoleChange, Reply> roles_change{
+    .id = 14, .name = "roles.change", .safety = rpc::Safety::never};
 
 /// The values of the metric `role_down`.
 enum class RoleDown : std::uint8_t { no, by_failure, by_operator };
 
 /// kv::Members describes the Reply. Programs may retry after `unavailable` and `unknown`, but only
 /// an operator should retry after `aborted`.
-inline constexpr Method<MemberChange, Reply> members_change{
-    .id = 10, .name = "members.change", .safety = Safety::idempotent};
-inline constexpr Method<Nothing, MemberList> members_list{
-    .id = 11, .name = "members.list", .safety = Safety::idempotent};
+inline constexpr rpc::Method<MemberChange, Reply> members_change{
+    .id = 10, .name = "members.change", .safety = rpc::Safety::idempotent};
+inline constexpr rpc::Method<rpc::Nothing, MemberList> members_list{
+    .id = 11, .name = "members.list", .safety = rpc::Safety::idempotent};
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -14,7 +14,7 @@
 #include "common/core/result.h"
 #include "common/core/time.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// If one turn of a replica's loop takes this long, it may delay pings, polls and probes so much
 /// that the replica seems missing.
@@ -106,4 +106,4 @@ struct PeerContacts {
   std::map<NodeId, PeerResp> resps{};  // the reports of the nodes that this replica dials
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -12,7 +12,7 @@
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 constexpr const char* frames_refused =
@@ -40,7 +40,7 @@ bool is_handshake(ByteView message) {
 
 }  // namespace
 
-PeerIntake::PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerNotice notice)
+PeerIntake::PeerIntake(const PeerOptions& options, rpc::Dispatcher& dispatcher, PeerNotice notice)
     : options_(options),
       notice_(std::move(notice)),
       returns_(options.queue_bytes_max, options.own_clock),
@@ -49,19 +49,19 @@ PeerIntake::PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerN
     table_.set_restored();
   }
   dispatcher.add(peer_hello.id, peer_hello.name, peer_hello.safety, {.comes_first = true},
-                 Dispatcher::Handler{[this](const CallContext& context, ByteView body) {
+                 rpc::Dispatcher::Handler{[this](const rpc::CallContext& context, ByteView body) {
                    return on_hello(context, body);
                  }});
-  dispatcher.add(peer_messages_method, peer_messages_name, Safety::never, {},
-                 Dispatcher::Handler{[this](const CallContext& context, ByteView body) {
+  dispatcher.add(peer_messages_method, peer_messages_name, rpc::Safety::never, {},
+                 rpc::Dispatcher::Handler{[this](const rpc::CallContext& context, ByteView body) {
                    return on_batch(context, body);
                  }});
-  dispatcher.watch_arriving(peer_messages_method, [this](const Caller& caller, ByteView body) {
+  dispatcher.watch_arriving(peer_messages_method, [this](const rpc::Caller& caller, ByteView body) {
     on_arriving(caller, body);
   });
   dispatcher.add(peer_poll.id, peer_poll.name, peer_poll.safety, {},
-                 Dispatcher::LateHandler{[this](const CallContext& context, ByteView body,
-                                                Dispatcher::Respond respond) {
+                 rpc::Dispatcher::LateHandler{[this](const rpc::CallContext& context, ByteView body,
+                                                     rpc::Dispatcher::Respond respond) {
                    on_poll(context, body, std::move(respond));
                  }});
 }
@@ -314,10 +314,10 @@ bool PeerIntake::uses_link(NodeId node) const {
 
 // --- hellos --------------------------------------------------------------------------------------
 
-CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
+rpc::CallResult PeerIntake::on_hello(const rpc::CallContext& context, ByteView body) {
   const auto hello = wire::decode<PeerHello>(body);
   if (!hello) {
-    return refuse(Code::invalid_argument,
+    return refuse(rpc::Code::invalid_argument,
                   "the first message from the connecting replica (its hello) is malformed: check "
                   "that all replicas run compatible versions");
   }
@@ -337,8 +337,8 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
     welcome.refusal = who + matches.error().message;
     record_hello(*hello, Error{welcome.refusal});
     log_refusal(welcome.refusal);
-    return trusted ? CallResult{.body = wire::encode(welcome)}
-                   : failure(Code::unauthenticated, Executed::no, welcome.refusal);
+    return trusted ? rpc::CallResult{.body = wire::encode(welcome)}
+                   : rpc::failure(rpc::Code::unauthenticated, rpc::Executed::no, welcome.refusal);
   }
   PeerTable::Verdict verdict;
   {
@@ -360,7 +360,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   record_hello(*hello, refusal);
   welcome.handshake = own();
   if (!options_.secret.empty()) {
-    welcome.proof = prove_secret(options_.current_secret(), hello->nonce, welcome_purpose);
+    welcome.proof = rpc::prove_secret(options_.current_secret(), hello->nonce, welcome_purpose);
   }
   return {.body = wire::encode(welcome)};
 }
@@ -443,10 +443,11 @@ void PeerIntake::record_hello(const PeerHello& hello, const std::optional<Error>
 // --- polls and messages --------------------------------------------------------------------------
 
 /// A poll needs no check of the secret: the table only holds connections whose hello has proved it.
-void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::Respond respond) {
+void PeerIntake::on_poll(const rpc::CallContext& context, ByteView body,
+                         rpc::Dispatcher::Respond respond) {
   const auto poll = wire::decode<PeerPoll>(body);
   if (!poll) {
-    return respond(refuse(Code::invalid_argument,
+    return respond(refuse(rpc::Code::invalid_argument,
                           "a replica's request for the messages that wait for it (a poll) is "
                           "malformed: check that all replicas run compatible versions"));
   }
@@ -480,7 +481,8 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     }
   }
   if (refusal) {
-    return respond(failure(Code::failed_precondition, Executed::no, std::string{*refusal}));
+    return respond(
+        rpc::failure(rpc::Code::failed_precondition, rpc::Executed::no, std::string{*refusal}));
   }
   if (is_heard) {
     options_.on_clock(poll->from, poll->clock);
@@ -496,21 +498,21 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
   }
 }
 
-CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
+rpc::CallResult PeerIntake::on_batch(const rpc::CallContext& context, ByteView body) {
   if (!options_.secret.empty() && !context.trusted) {
-    return refuse(Code::unauthenticated,
+    return refuse(rpc::Code::unauthenticated,
                   "the sender of a batch of messages does not know this cluster's secret: give all "
                   "replicas the same --cluster-secret");
   }
   std::vector<host::PeerMessage> messages;
   if (!take_frames(body, messages)) {
-    return refuse(Code::data_loss, frames_refused);
+    return refuse(rpc::Code::data_loss, frames_refused);
   }
   if (messages.empty()) {
     return {};
   }
   if (!hear_caller(context.arrived, context.caller.connection, messages.front().from)) {
-    return refuse(Code::data_loss, frames_refused);
+    return refuse(rpc::Code::data_loss, frames_refused);
   }
   hear_if_stalled(context.arrived, messages.front());  // a busy signal is always alone in its batch
   deliver(messages);
@@ -518,7 +520,7 @@ CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
 }
 
 /// The secret needs no check here: the table only accepts connections whose hello has proved it.
-void PeerIntake::on_arriving(const Caller& caller, ByteView body) {
+void PeerIntake::on_arriving(const rpc::Caller& caller, ByteView body) {
   const std::optional<NodeId> from = wire::sender_of_frame(body);
   if (from && hear_caller(host::run_now(), caller.connection, *from)) {
     deliver_signal(*from, wire::LinkEvent::arriving);
@@ -587,9 +589,9 @@ void PeerIntake::deliver(std::vector<host::PeerMessage>& messages) {
   }
 }
 
-CallResult PeerIntake::refuse(Code code, const std::string& why) {
+rpc::CallResult PeerIntake::refuse(rpc::Code code, const std::string& why) {
   log_refusal(why);
-  return failure(code, Executed::no, why);
+  return rpc::failure(code, rpc::Executed::no, why);
 }
 
 /// Counts a refusal and logs it, at most once per notice_interval, because a refused peer keeps
@@ -603,4 +605,4 @@ void PeerIntake::log_refusal(const std::string& why) {
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -20,12 +20,12 @@
 #include "server/replica/peers/peer_options.h"
 #include "server/replica/peers/return_queues.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 class PeerIntake {
  public:
   /// Adds the peers' RPC methods to `dispatcher`, which must not be serving yet.
-  PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerNotice notice);
+  PeerIntake(const PeerOptions& options, rpc::Dispatcher& dispatcher, PeerNotice notice);
 
   // For the transport:
 
@@ -94,10 +94,10 @@ class PeerIntake {
 
   static constexpr Duration notice_interval = std::chrono::seconds{1};
 
-  CallResult on_hello(const CallContext& context, ByteView body);
-  void on_poll(const CallContext& context, ByteView body, Dispatcher::Respond respond);
-  CallResult on_batch(const CallContext& context, ByteView body);
-  void on_arriving(const Caller& caller, ByteView body);
+  rpc::CallResult on_hello(const rpc::CallContext& context, ByteView body);
+  void on_poll(const rpc::CallContext& context, ByteView body, rpc::Dispatcher::Respond respond);
+  rpc::CallResult on_batch(const rpc::CallContext& context, ByteView body);
+  void on_arriving(const rpc::Caller& caller, ByteView body);
   bool uses_link(NodeId node) const;
   bool hear_caller(Instant now, PeerTable::Connection connection, NodeId from);
   void hear_if_stalled(Instant now, const host::PeerMessage& message);
@@ -107,7 +107,7 @@ class PeerIntake {
   void record_resp(NodeId node, const Handshake& handshake, const std::optional<RespReport>& report,
                    bool takes_writes) QUINTET_REQUIRES(table_mutex_);
   void after_change() QUINTET_REQUIRES(table_mutex_);
-  CallResult refuse(Code code, const std::string& why);
+  rpc::CallResult refuse(rpc::Code code, const std::string& why);
   void log_refusal(const std::string& why);
   void record_hello(const PeerHello& hello, const std::optional<Error>& refusal);
   Result<> check_hello(const PeerHello& hello) const;
@@ -134,4 +134,4 @@ class PeerIntake {
   std::atomic<Instant> next_notice_{Instant{}};
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

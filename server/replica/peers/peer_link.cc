@@ -12,7 +12,7 @@
 #include "phase2_rpc/transport/cluster_secret.h"
 #include "server/replica/peers/peer_messages.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 namespace asio = boost::asio;
 using asio::ip::tcp;
@@ -37,8 +37,8 @@ constexpr std::size_t link_sealed_bytes_max = 256 * 1024;
 constexpr const char* why_peer_closed = "the peer closed the connection";
 
 /// Returns the error for a call that the peer has refused.
-Error refusal_in(const CallResult& result) {
-  return result.code != Code::unimplemented
+Error refusal_in(const rpc::CallResult& result) {
+  return result.code != rpc::Code::unimplemented
              ? Error{result.why, result.reason}
              : Error{
                    "the server at that address is not a replica of phases 3 to 5: start the same "
@@ -91,10 +91,10 @@ void PeerLink::connect() {
                 .first_address = attempts_,
                 .addresses_max = 1,
                 .timeout = options_.connect_timeout},
-               [this](Result<Dialer::Connected> dialed) { on_dialed(std::move(dialed)); });
+               [this](Result<rpc::Dialer::Connected> dialed) { on_dialed(std::move(dialed)); });
 }
 
-void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
+void PeerLink::on_dialed(Result<rpc::Dialer::Connected> dialed) {
   const bool is_refused = !dialed && dialed.error().code == std::errc::connection_refused;
   if (is_refused) {
     const MutexLock lock{mutex_};
@@ -111,10 +111,12 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
     return;
   }
   socket_ = std::move(dialed->socket);
-  ClientCore::Options core{.bytes_in_flight_max = options_.queue_bytes_max,
-                           .keep_alive = options_.keep_alive};
+  rpc::ClientCore::Options core{.bytes_in_flight_max = options_.queue_bytes_max,
+                                .keep_alive = options_.keep_alive};
   if (!options_.secret.empty()) {
-    core.prove = [this](ByteView nonce) { return prove_secret(options_.current_secret(), nonce); };
+    core.prove = [this](ByteView nonce) {
+      return rpc::prove_secret(options_.current_secret(), nonce);
+    };
   }
   state_ = State::greeting;
   progress_ = {};
@@ -271,7 +273,7 @@ void PeerLink::check_live_connection(Instant now) {
       // Once everything is sent, free the two large buffers that a catch-up leaves: the stream's
       // and the core's.
       if (!waits_until_writable_ && !failed_ && !core_->has_output() &&
-          stream_->send(*core_) == SocketStream::Sent::all) {
+          stream_->send(*core_) == rpc::SocketStream::Sent::all) {
         stream_->release_buffers();
         Bytes released;
         core_->swap_output(released);
@@ -400,7 +402,7 @@ void PeerLink::hear_locked(ByteView arrived) {
 /// Sends peer.hello. Call this only after the server's RPC hello has arrived, so that the proof of
 /// the secret is sent first.
 void PeerLink::say_hello_locked() {
-  nonce_ = options_.secret.empty() ? Bytes{} : draw_nonce();
+  nonce_ = options_.secret.empty() ? Bytes{} : rpc::draw_nonce();
   const Handshake own = intake_.own();
   const bool listed_here = options_.hooks.is_listed_at &&
                            options_.hooks.is_listed_at(own, peer_.node, host::to_text(endpoint()));
@@ -418,8 +420,8 @@ void PeerLink::say_hello_locked() {
                                              .listed_here = listed_here,
                                              .restored_from = options_.restored_from});
   const Instant now = host::run_now();
-  CallResult refusal;
-  const auto on_welcome = [this](CallResult&& result)
+  rpc::CallResult refusal;
+  const auto on_welcome = [this](rpc::CallResult&& result)
                               QUINTET_REQUIRES(mutex_) { hear_welcome_locked(result); };
   if (!core_->start(now,
                     {.method = peer_hello.id,
@@ -432,8 +434,8 @@ void PeerLink::say_hello_locked() {
 }
 
 /// ClientCore::feed() calls this, so the lock is held.
-void PeerLink::hear_welcome_locked(const CallResult& result) {
-  if (result.code != Code::ok) {
+void PeerLink::hear_welcome_locked(const rpc::CallResult& result) {
+  if (result.code != rpc::Code::ok) {
     refused_ = true;
     failed_ = refusal_in(result);
     return;
@@ -448,8 +450,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   const Error refusal{welcome->refusal, reason_in(welcome->refusal)};
   if (const auto why = refusal_of_versions(welcome->versions)) {
     failed_ = Error{"it runs " + *why};
-  } else if (!options_.secret.empty() && !secret_is_proved(options_.current_secret(), nonce_,
-                                                           welcome->proof, welcome_purpose)) {
+  } else if (!options_.secret.empty() && !rpc::secret_is_proved(options_.current_secret(), nonce_,
+                                                                welcome->proof, welcome_purpose)) {
     failed_ = welcome->refusal.empty() ? Error{std::string{"it"} + lacks_secret} : refusal;
   } else if (!welcome->refusal.empty() && welcome->handshake.disk == 0) {
     // Don't report this welcome to the PeerTable. Otherwise this replica would also stop sending to
@@ -501,19 +503,19 @@ void PeerLink::poll_locked() {
     return;
   }
   const Bytes poll = wire::encode(intake_.poll_for(peer_.node, endpoint()));
-  CallResult refusal;
+  rpc::CallResult refusal;
   std::ignore = core_->start(
       now, {.method = peer_poll.id, .metadata = {}, .body = poll},
-      [this, now](CallResult&& result)
+      [this, now](rpc::CallResult&& result)
           QUINTET_REQUIRES(mutex_) { hear_poll_answer_locked(result, now); },
       refusal);
 }
 
 /// ClientCore::feed() calls this, so the lock is held. A refusal closes the connection, and the
 /// next hello gives both sides the detailed reason.
-void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_at) {
-  if (result.code != Code::ok) {
-    failed_ = result.code == Code::failed_precondition ? refusal_in(result) : failed_;
+void PeerLink::hear_poll_answer_locked(const rpc::CallResult& result, Instant asked_at) {
+  if (result.code != rpc::Code::ok) {
+    failed_ = result.code == rpc::Code::failed_precondition ? refusal_in(result) : failed_;
     return;
   }
   auto answer = wire::decode<PeerPollAnswer>(result.body);
@@ -560,4 +562,4 @@ void PeerLink::await_writable(std::uint64_t generation) {
   });
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

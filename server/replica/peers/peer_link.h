@@ -29,7 +29,7 @@
 #include "server/replica/peers/peer_intake.h"
 #include "server/replica/peers/peer_options.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Call gather() and flush() from the sending thread. Any thread may call send_alone(), ready(),
 /// contact() and add_to(). Call everything else from the loop's thread.
@@ -65,7 +65,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool send_frames(std::span<const wire::Frame> frames, std::size_t bytes);
 
   // The loop's thread calls these, without the lock:
-  void on_dialed(Result<Dialer::Connected> dialed);
+  void on_dialed(Result<rpc::Dialer::Connected> dialed);
   void read();
   void on_input(std::size_t count);
   void on_timer();
@@ -79,9 +79,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   void record_failure_locked(const Error& error) QUINTET_REQUIRES(mutex_);
   void say_hello_locked() QUINTET_REQUIRES(mutex_);
-  void hear_welcome_locked(const CallResult& result) QUINTET_REQUIRES(mutex_);
+  void hear_welcome_locked(const rpc::CallResult& result) QUINTET_REQUIRES(mutex_);
   void poll_locked() QUINTET_REQUIRES(mutex_);
-  void hear_poll_answer_locked(const CallResult& result, Instant asked_at) QUINTET_REQUIRES(mutex_);
+  void hear_poll_answer_locked(const rpc::CallResult& result, Instant asked_at)
+      QUINTET_REQUIRES(mutex_);
   void hear_locked(ByteView arrived) QUINTET_REQUIRES(mutex_);
   std::optional<wire::LinkEvent> transfer_locked() QUINTET_REQUIRES(mutex_);
   void write_locked() QUINTET_REQUIRES(mutex_);
@@ -98,10 +99,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // For the loop's thread only:
   boost::asio::steady_timer timer_;
-  Dialer dialer_;
+  rpc::Dialer dialer_;
   boost::asio::ip::tcp::socket socket_;  // other threads send through stream_
   Random random_;
-  BackOff back_off_;
+  rpc::BackOff back_off_;
   State state_ = State::idle;
   std::size_t endpoint_index_ = 0;  // the index of the current address in peer_.at
   std::size_t attempts_ = 0;        // failed attempts at the IP addresses of the current host name
@@ -117,8 +118,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   /// loop's thread changes this number, under the lock. That thread may read it without the lock,
   /// but other threads need the lock.
   std::uint64_t generation_ = 0;
-  std::optional<ClientCore> core_ QUINTET_GUARDED_BY(mutex_);
-  std::optional<SocketStream> stream_ QUINTET_GUARDED_BY(mutex_);  // connects core_ to socket_
+  std::optional<rpc::ClientCore> core_ QUINTET_GUARDED_BY(mutex_);
+  std::optional<rpc::SocketStream> stream_ QUINTET_GUARDED_BY(mutex_);  // connects core_ to socket_
   /// True while the socket is full. The loop continues to write when the socket is writable.
   bool waits_until_writable_ QUINTET_GUARDED_BY(mutex_) = false;
   bool greeted_ QUINTET_GUARDED_BY(mutex_) = false;         // peer.hello was sent
@@ -145,4 +146,4 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::atomic<std::uint64_t> dropped_{0};
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

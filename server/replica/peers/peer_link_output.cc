@@ -7,9 +7,9 @@
 #include "server/replica/peers/peer_link.h"
 #include "server/replica/peers/peer_messages.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
-static_assert(peer_message_bytes_max + wire::frame_header_bytes <= payload_bytes_max);
+static_assert(peer_message_bytes_max + wire::frame_header_bytes <= rpc::payload_bytes_max);
 static_assert(peer_message_bytes_max <= wire::frame_body_bytes_max);
 
 void PeerLink::gather(ByteView message, std::uint64_t msg) {
@@ -56,7 +56,7 @@ bool PeerLink::send_frames(std::span<const wire::Frame> frames, std::size_t byte
     }
   };
   const MutexLock lock{mutex_};
-  CallResult refusal;
+  rpc::CallResult refusal;
   if (!ready_ ||
       !core_->notify(host::run_now(), {.method = peer_messages_method, .metadata = {}, .body = {}},
                      bytes, append, refusal)) {
@@ -72,11 +72,11 @@ void PeerLink::write_locked() {
   if (waits_until_writable_ || failed_) {
     return;
   }
-  const SocketStream::Sent sent = stream_->send(*core_);
-  if (sent == SocketStream::Sent::would_block) {
+  const rpc::SocketStream::Sent sent = stream_->send(*core_);
+  if (sent == rpc::SocketStream::Sent::would_block) {
     waits_until_writable_ = true;
     boost::asio::post(loop_, [this, generation = generation_] { await_writable(generation); });
-  } else if (sent == SocketStream::Sent::failed && stream_->tls_failure()) {
+  } else if (sent == rpc::SocketStream::Sent::failed && stream_->tls_failure()) {
     failed_ = stream_->tls_failure();
     boost::asio::post(loop_, [this, generation = generation_] { end_if_failed(generation); });
   }
@@ -84,4 +84,4 @@ void PeerLink::write_locked() {
   // error.
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

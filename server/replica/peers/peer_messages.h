@@ -19,7 +19,7 @@
 #include "server/replica/peers/peer_contact.h"
 #include "server/replica/peers/peer_versions.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Release 0.7.0 refuses a hello with another number in `commands`. This release ignores the field.
 inline constexpr std::uint32_t commands_in_hello = 3;
@@ -150,11 +150,11 @@ inline std::string with_remedy(std::string_view refusal) {
   return std::string{refusal} + ": check --node, --peers and --data of both replicas";
 }
 
-inline constexpr Method<PeerHello, PeerWelcome> peer_hello{
-    .id = 8, .name = "peer.hello", .safety = Safety::idempotent};
-inline constexpr Method<PeerPoll, PeerPollAnswer> peer_poll{
-    .id = 12, .name = "peer.poll", .safety = Safety::never};
+inline constexpr rpc::Method<PeerHello, PeerWelcome> peer_hello{
+    .id = 8, .name = "peer.hello", .safety = rpc::Safety::idempotent};
+inline constexpr rpc::Method<PeerPoll, PeerPollAnswer> peer_poll{
+    .id = 12, .name = "peer.poll", .safety = rpc::Safety::never};
 inline constexpr std::uint16_t peer_messages_method = 9;
 inline constexpr std::string_view peer_messages_name = "peer.messages";
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -21,7 +21,7 @@ namespace boost::asio::ssl {
 class context;
 }
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Larger messages are not sent, and an error in the log reports them.
 inline constexpr std::size_t peer_message_bytes_max = 8 * 1024 * 1024 - 64;
@@ -73,8 +73,8 @@ struct PeerOptions {
   /// connection is ready long before TCP would retry on the old one.
   Duration unacknowledged_max = std::chrono::seconds{2};
   /// Pings are frequent, so that a paused peer is detected within a second (PeerContact::heard).
-  KeepAlive::Options keep_alive{.silence_max = std::chrono::milliseconds{200},
-                                .ping_timeout = std::chrono::milliseconds{3800}};
+  rpc::KeepAlive::Options keep_alive{.silence_max = std::chrono::milliseconds{200},
+                                     .ping_timeout = std::chrono::milliseconds{3800}};
   std::uint64_t seed = 1;
   std::string advised;      // flags that should be the same; a difference only causes a warning
   std::uint32_t phase = 0;  // 3 to 5; if 0, the phases are not compared
@@ -100,4 +100,4 @@ struct PeerOptions {
 /// Writes a line to the log.
 using PeerNotice = std::function<void(Level level, std::string_view fields)>;
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -9,7 +9,7 @@
 #include "server/replica/peers/peer_intake.h"
 #include "server/replica/peers/peer_link.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 namespace asio = boost::asio;
 
@@ -119,7 +119,7 @@ void RpcPeerTransport::close_soon(const std::shared_ptr<PeerLink>& link) {
 
 /// The timer is created here on purpose: an Asio loop opens its descriptors at its first use. If
 /// descriptors are lacking, that must fail now, and not later when a peer is added.
-RpcPeerTransport::RpcPeerTransport(Options options, Dispatcher& dispatcher, Notice notice)
+RpcPeerTransport::RpcPeerTransport(Options options, rpc::Dispatcher& dispatcher, Notice notice)
     : options_(std::move(options)),
       notice_(std::move(notice)),
       intake_(std::make_unique<PeerIntake>(options_, dispatcher, notice_)),
@@ -210,4 +210,4 @@ PeerContacts RpcPeerTransport::contacts() const {
   return contacts;
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

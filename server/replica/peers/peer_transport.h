@@ -24,7 +24,7 @@
 #include "server/replica/peers/peer_contact.h"
 #include "server/replica/peers/peer_options.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 class PeerIntake;
 class PeerLink;
@@ -36,7 +36,7 @@ class RpcPeerTransport final : public host::PeerTransport {
 
   /// Adds the peers' RPC methods to `dispatcher`, which must not be serving yet. The transport and
   /// the dispatcher must outlive the RPC server. Several threads call `notice`.
-  RpcPeerTransport(Options options, Dispatcher& dispatcher, Notice notice);
+  RpcPeerTransport(Options options, rpc::Dispatcher& dispatcher, Notice notice);
   ~RpcPeerTransport() override;  // calls stop()
 
   /// Sets the addresses of all replicas; this replica's own entry is ignored. Call it before
@@ -78,4 +78,4 @@ class RpcPeerTransport final : public host::PeerTransport {
   std::thread thread_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

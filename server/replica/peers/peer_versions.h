@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-namespace kv::rpc {
+namespace kv::server {
 
 struct PeerVersions {
   std::uint32_t oldest = 0;
@@ -40,4 +40,4 @@ inline std::optional<std::string> refusal_of_versions(PeerVersions theirs,
          ": stop all replicas, then start all with the same version";
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -5,7 +5,7 @@
 
 #include "common/os/clock.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 void PeerWatch::start(const host::ReplicaHost& host, std::vector<Advice> first) {
   const Instant now = host::run_now();
@@ -72,4 +72,4 @@ void PeerWatch::report_if_new(const Advice& advice) {
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

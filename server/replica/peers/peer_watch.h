@@ -15,7 +15,7 @@
 #include "server/replica/peers/peer_transport.h"
 #include "server/replica/second_cluster.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Call start() and stop() from one thread.
 class PeerWatch {
@@ -73,4 +73,4 @@ class PeerWatch {
   Ticker ticker_;
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -5,10 +5,10 @@
 #include "common/wire/fields.h"
 #include "server/replica/peers/peer_messages.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
-void ReturnQueues::hold(Connection connection, Dispatcher::Respond respond, const Handshake& own,
-                        const std::optional<RespReport>& resp) {
+void ReturnQueues::hold(Connection connection, rpc::Dispatcher::Respond respond,
+                        const Handshake& own, const std::optional<RespReport>& resp) {
   std::vector<Poll> due;
   {
     const MutexLock lock{mutex_};
@@ -94,4 +94,4 @@ void ReturnQueues::answer(std::vector<Poll>& due) const {
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

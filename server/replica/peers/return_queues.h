@@ -18,7 +18,7 @@
 #include "phase2_rpc/server/dispatcher.h"
 #include "server/replica/peers/peer_contact.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 class ReturnQueues {
  public:
@@ -30,7 +30,7 @@ class ReturnQueues {
 
   /// Keeps a poll open until there are messages for the caller, or until the next poll arrives. The
   /// poll's answer will carry `own` and `resp`.
-  void hold(Connection connection, Dispatcher::Respond respond, const Handshake& own,
+  void hold(Connection connection, rpc::Dispatcher::Respond respond, const Handshake& own,
             const std::optional<RespReport>& resp = {});
   /// Queues a message for the next flush() or poll. Returns false if the queue is full.
   bool add(Connection connection, const wire::Frame& frame);
@@ -41,7 +41,7 @@ class ReturnQueues {
 
  private:
   struct Poll {
-    Dispatcher::Respond respond;
+    rpc::Dispatcher::Respond respond;
     Handshake own;
     Bytes frames;
     std::optional<RespReport> resp;
@@ -61,4 +61,4 @@ class ReturnQueues {
   std::map<Connection, Queue> queues_ QUINTET_GUARDED_BY(mutex_);
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -8,7 +8,7 @@
 #include "common/os/clock.h"
 #include "common/replica/members/member_rules.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 constexpr Duration connections_look_interval = std::chrono::milliseconds{5};
@@ -65,4 +65,4 @@ Result<> hand_over(host::ReplicaHost& replica, NodeId self,
   return {};
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

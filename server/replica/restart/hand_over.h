@@ -9,7 +9,7 @@
 #include "common/core/time.h"
 #include "common/replica/threads/replica_host.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// Asks the replica to resign (MemberVerb::resign), and waits at most `timeout` for its answer. The
 /// replica serves meanwhile. The wait ends early if the other connected voters are fewer than a
@@ -18,4 +18,4 @@ namespace kv::rpc {
 Result<> hand_over(host::ReplicaHost& replica, NodeId self,
                    const std::function<bool(NodeId)>& is_connected, Duration timeout);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -7,7 +7,7 @@
 
 #include "server/replica/replica_server_parts.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 std::vector<NodeId> strangers_in(const host::ServerFlags& flags,
@@ -69,4 +69,4 @@ std::optional<std::string> doubt_about_strangers(const host::ServerFlags& flags,
       founders_line(strangers), flags.data);
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

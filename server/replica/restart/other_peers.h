@@ -14,7 +14,7 @@
 #include "common/replica/members/members.h"
 #include "server/replica/operator/founding.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// `members` is the list that the replica has recovered. Fails if the flags are certainly a
 /// mistake. Otherwise it may return a warning.
@@ -27,4 +27,4 @@ std::optional<std::string> doubt_about_strangers(const host::ServerFlags& flags,
                                                  const std::vector<NodeId>& founders,
                                                  const MemberList& members);
 
-}  // namespace kv::rpc
+}  // namespace kv::server

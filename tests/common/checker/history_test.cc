@@ -8,7 +8,7 @@
 #include "tests/common/checker/history_text.h"
 #include "tests/must.h"
 
-namespace kv::sim {
+namespace kv::checker {
 namespace {
 
 std::string refusal_of(ByteView text) {
@@ -189,4 +189,4 @@ BOOST_AUTO_TEST_CASE(what_other_tools_write_is_read_alike) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -9,7 +9,7 @@
 #include "common/checker/proof.h"
 #include "common/core/transformed.h"
 
-namespace kv::sim {
+namespace kv::checker {
 
 /// Parses all lines of `text` and appends them to `history`. Empty lines are skipped. An error has
 /// the number of the line.
@@ -41,4 +41,4 @@ inline std::string describe(const std::vector<Operation>& counterexample) {
   return text;
 }
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -12,7 +12,7 @@
 #include "common/core/random.h"
 #include "tests/common/checker/history_text.h"
 
-namespace kv::sim {
+namespace kv::checker {
 BOOST_AUTO_TEST_SUITE(sim_linearizability)
 
 namespace {
@@ -474,4 +474,4 @@ BOOST_AUTO_TEST_CASE(
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::sim
+}  // namespace kv::checker

@@ -12,7 +12,7 @@
 #include "common/checker/linearizability.h"
 #include "tests/common/checker/history_text.h"
 
-namespace kv::sim {
+namespace kv::checker {
 BOOST_AUTO_TEST_SUITE(sim_proof)
 
 namespace {
@@ -150,4 +150,4 @@ BOOST_AUTO_TEST_CASE(the_wrong_answer_is_the_first_that_the_whole_history_cannot
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::sim
+}  // namespace kv::checker

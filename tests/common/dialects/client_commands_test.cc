@@ -5,7 +5,7 @@
 
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_client)
 
 namespace {
@@ -62,4 +62,4 @@ BOOST_AUTO_TEST_CASE(the_list_has_the_oldest_client_first_and_takes_filters) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

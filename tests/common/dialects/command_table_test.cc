@@ -6,7 +6,7 @@
 
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_table)
 
 BOOST_AUTO_TEST_CASE(what_the_table_does_not_declare_is_refused_and_changes_nothing) {
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(each_command_with_subcommands_lists_them) {
   RespTalk talk{store, server};
   BOOST_TEST(talk.ask("config help\n") ==
              "*4\r\n+CONFIG GET\r\n+CONFIG HELP\r\n+CONFIG RESETSTAT\r\n+CONFIG SET\r\n");
-  for (const CommandInfo& command : all_commands()) {
+  for (const commands::CommandInfo& command : all_commands()) {
     const bool has_help = command_named(std::string{command.name} + "|help") != nullptr;
     BOOST_TEST(has_help == !subcommands_of(command.name).empty(), command.name);
   }
@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(each_command_has_a_summary_and_a_group) {
   WorldStore store{false};
   const Server server;
   RespTalk talk{store, server};
-  for (const CommandInfo& command : all_commands()) {
+  for (const commands::CommandInfo& command : all_commands()) {
     const std::string docs = talk.ask("COMMAND DOCS " + std::string{command.name} + "\n");
     BOOST_TEST(docs.contains("summary"), command.name);
     BOOST_TEST(!docs.contains("$0\r\n"), command.name);
@@ -91,8 +91,8 @@ BOOST_AUTO_TEST_CASE(a_script_names_the_command_that_is_missing) {
   BOOST_TEST(error_of("'memory', 'doctor'") == unknown + "'memory doctor'\r\n");
   BOOST_TEST(error_of("'a\\0\\r\\nb'") == unknown + "'a   b'\r\n");
   BOOST_TEST(error_of("string.rep('x', 999)") ==
-             unknown + "'" + std::string(shown_bytes_max, 'x') + "'\r\n");
+             unknown + "'" + std::string(commands::shown_bytes_max, 'x') + "'\r\n");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -11,7 +11,7 @@
 #include "common/dialects/script.h"
 #include "common/store/store.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 /// A store behind a Service. Late: it answers what it was asked when it is told to, in that order.
 class WorldStore final : public Service {
@@ -151,4 +151,4 @@ inline std::string resp_request(const std::vector<std::string>& words) {
   return request;
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -7,7 +7,7 @@
 #include "common/dialects/memcache_conversation.h"
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_conversation)
 
 namespace {
@@ -218,4 +218,4 @@ BOOST_AUTO_TEST_CASE(a_full_store_takes_what_does_not_make_it_larger) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

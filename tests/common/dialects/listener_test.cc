@@ -7,7 +7,7 @@
 
 #include "common/dialects/resp_conversation.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_listener)
 
 namespace {
@@ -211,4 +211,4 @@ BOOST_AUTO_TEST_CASE(an_ordinary_channel_keeps_its_guarantees_beside_sentinels) 
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

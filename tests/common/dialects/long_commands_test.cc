@@ -8,7 +8,7 @@
 #include "common/store/commands/replay.h"
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_long)
 
 namespace {
@@ -47,7 +47,7 @@ struct Replica {
     const std::vector<ByteView> views{words.begin(), words.end()};
     Client client{.id = 2, .address = "test"};
     std::uint64_t bytes = 0;
-    Job job{.run = [&](Workspace& items, Bytes& answer) {
+    Job job{.run = [&](commands::Workspace& items, Bytes& answer) {
       wire::RespWriter out{answer};
       DoorCall command{{views, items, out}, client, server};
       call(command);
@@ -58,7 +58,7 @@ struct Replica {
     job.on_end = [](const Reply&) {};
     talk.runner().run(job);
     store.answer_all();
-    BOOST_TEST(job.failure.value_or(Reply{}).why == why_too_much_is_written);
+    BOOST_TEST(job.failure.value_or(Reply{}).why == commands::why_too_much_is_written);
     return bytes;
   }
 
@@ -76,7 +76,8 @@ BOOST_AUTO_TEST_CASE(a_command_whose_values_cannot_fit_is_refused_before_it_writ
         repeated({"MSETNX"}, {"$", "v"}, many)}) {
     Replica replica;
     BOOST_TEST(replica.bytes_until_refusal(words) == 0U, words[0]);
-    BOOST_TEST(replica.ask(words) == std::string{"-ERR "} + why_too_much_is_written + "\r\n");
+    BOOST_TEST(replica.ask(words) ==
+               std::string{"-ERR "} + commands::why_too_much_is_written + "\r\n");
     BOOST_TEST(replica.store.store.size() == 0U);
   }
 }
@@ -156,4 +157,4 @@ BOOST_AUTO_TEST_CASE(each_of_many_sets_counts) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -7,7 +7,7 @@
 #include "tests/common/dialects/command_world.h"
 #include "tests/skip.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 
 inline bool has_lua_libraries() {
   Server server;
@@ -24,4 +24,4 @@ inline boost::unit_test::precondition needs_lua_libraries() {
   return skipped_unless(runs, "this build has no cjson (package lua-cjson-dev lua-bitop-dev)");
 }
 
-}  // namespace kv::commands
+}  // namespace kv::dialects

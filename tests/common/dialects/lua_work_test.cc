@@ -9,20 +9,20 @@
 #include "common/store/store.h"
 #include "tests/common/dialects/lua_libraries.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_lua_work)
 
 namespace {
 
 /// A hundredth of a script's budget.
-constexpr std::uint64_t little_work = Budget::front_door_work_max / 100;
+constexpr std::uint64_t little_work = commands::Budget::front_door_work_max / 100;
 
 /// Its answer or its refusal, if so many units are left.
 std::string eval_with(std::uint64_t work_left, const std::string& script) {
   Store store;
-  Budget budget = Budget::of_front_door();
-  budget.spend(Budget::front_door_work_max - work_left);
-  Workspace items{store, store.basis(), Workspace::Location::door};
+  commands::Budget budget = commands::Budget::of_front_door();
+  budget.spend(commands::Budget::front_door_work_max - work_left);
+  commands::Workspace items{store, store.basis(), commands::Workspace::Location::door};
   items.begin(budget);
   Bytes answer;
   wire::RespWriter out{answer};
@@ -123,4 +123,4 @@ BOOST_AUTO_TEST_CASE(a_script_cannot_make_the_collector_run_all_the_time) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

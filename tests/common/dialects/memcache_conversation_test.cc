@@ -7,7 +7,7 @@
 
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_memcache_conversation)
 
 namespace {
@@ -226,7 +226,7 @@ BOOST_AUTO_TEST_CASE(a_get_has_a_long_line_and_a_longer_one_keeps_the_connection
     line.resize(bytes - 3, ' ');
     return line + "a\r\n";
   };
-  constexpr std::size_t most = wire::memcache_get_line_bytes_max;
+  constexpr std::size_t most = memcache_get_line_bytes_max;
   const std::string requests = "set a 0 0 1\r\nv\r\n" + line_of("get ", most) +
                                line_of(" gat 0 ", 300'000) + line_of("gets ", most + 1) +
                                line_of("gats 0 ", most + 300'000) + "get a\r\n";
@@ -305,4 +305,4 @@ BOOST_AUTO_TEST_CASE(the_password_comes_with_the_first_set) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -5,7 +5,7 @@
 
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_object)
 
 BOOST_AUTO_TEST_CASE(memory_usage_is_within_a_fifth_of_what_the_store_counts) {
@@ -58,4 +58,4 @@ BOOST_AUTO_TEST_CASE(what_the_store_does_not_track_is_an_error) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -10,7 +10,7 @@
 #include "common/dialects/jobs/job_clock.h"
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_pipelines)
 
 namespace {
@@ -237,4 +237,4 @@ BOOST_AUTO_TEST_CASE(a_job_sees_its_machines_clock_unless_the_store_disagrees) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

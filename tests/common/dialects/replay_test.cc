@@ -10,7 +10,7 @@
 #include "common/core/random.h"
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_replay)
 
 namespace {
@@ -227,4 +227,4 @@ BOOST_AUTO_TEST_CASE(commands_that_give_other_writes_change_nothing) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -7,7 +7,7 @@
 #include "common/dialects/runner.h"
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_replica_runner)
 
 namespace {
@@ -239,4 +239,4 @@ BOOST_AUTO_TEST_CASE(a_script_that_touches_too_much_is_refused) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -8,7 +8,7 @@
 #include "common/core/random.h"
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_resp_conversation)
 
 namespace {
@@ -472,4 +472,4 @@ BOOST_AUTO_TEST_CASE(who_has_not_given_the_password_may_do_nothing) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

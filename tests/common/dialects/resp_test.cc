@@ -5,7 +5,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-namespace kv::wire {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(wire_resp)
 
 namespace {
@@ -53,9 +53,9 @@ void reads_as(ByteView bytes, const std::vector<Words>& expected) {
   }
 }
 
-std::string written(void (*write)(RespWriter&), int version) {
+std::string written(void (*write)(wire::RespWriter&), int version) {
   Bytes out;
-  RespWriter writer{out, version};
+  wire::RespWriter writer{out, version};
   write(writer);
   return out;
 }
@@ -135,13 +135,13 @@ BOOST_AUTO_TEST_CASE(a_long_request_is_skipped_unbuffered_in_chunks_of_any_size)
 }
 
 BOOST_AUTO_TEST_CASE(answers_are_as_the_version_wants_them) {
-  const auto null = [](RespWriter& out) { out.null(); };
+  const auto null = [](wire::RespWriter& out) { out.null(); };
   BOOST_TEST(written(null, 2) == "$-1\r\n");
   BOOST_TEST(written(null, 3) == "_\r\n");
-  const auto map = [](RespWriter& out) { out.map(2); };
+  const auto map = [](wire::RespWriter& out) { out.map(2); };
   BOOST_TEST(written(map, 2) == "*4\r\n");
   BOOST_TEST(written(map, 3) == "%2\r\n");
-  const auto rest = [](RespWriter& out) {
+  const auto rest = [](wire::RespWriter& out) {
     out.ok();
     out.integer(-5);
     out.bulk("a\r\n");
@@ -166,4 +166,4 @@ BOOST_AUTO_TEST_CASE(an_answer_is_taken_with_all_its_elements) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::wire
+}  // namespace kv::dialects

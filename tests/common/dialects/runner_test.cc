@@ -7,7 +7,7 @@
 
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_runner)
 
 namespace {
@@ -175,4 +175,4 @@ BOOST_AUTO_TEST_CASE(a_job_of_a_loop_that_stops_is_answered) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

@@ -8,7 +8,7 @@
 #include "tests/common/dialects/command_world.h"
 #include "tests/common/dialects/lua_libraries.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_script)
 
 namespace {
@@ -241,4 +241,4 @@ BOOST_AUTO_TEST_CASE(a_script_reaches_no_file_and_loads_no_compiled_code) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

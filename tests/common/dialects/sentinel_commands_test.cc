@@ -4,7 +4,7 @@
 
 #include "tests/common/dialects/command_world.h"
 
-namespace kv::commands {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(commands_sentinel)
 
 namespace {
@@ -128,4 +128,4 @@ BOOST_FIXTURE_TEST_CASE(other_names_other_subcommands_and_strangers_are_refused,
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands
+}  // namespace kv::dialects

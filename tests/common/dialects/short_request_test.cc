@@ -4,7 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-namespace kv::wire {
+namespace kv::dialects {
 BOOST_AUTO_TEST_SUITE(wire_short_request)
 
 namespace {
@@ -78,4 +78,4 @@ BOOST_AUTO_TEST_CASE(memcached_gets_and_sets_are_read_once_all_of_them_is_there)
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::wire
+}  // namespace kv::dialects

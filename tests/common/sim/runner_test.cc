@@ -251,9 +251,9 @@ BOOST_AUTO_TEST_CASE(a_run_writes_logs_in_the_real_format_with_virtual_time) {
   BOOST_TEST(node.find("2000-01-01T00:00:00.000000Z info phase=0 node=1 event=start") == 0);
   BOOST_TEST(node.contains("info phase=0 node=1 event=request op=c0.1 "));
   BOOST_TEST(text_of(folder.path / "logs/clients.log").contains("event=answered op=c0.1"));
-  std::vector<sim::Operation> history;
-  BOOST_TEST(error_text(sim::read_history(text_of(folder.path / "logs/history.jsonl"), history)) ==
-             "");
+  std::vector<checker::Operation> history;
+  BOOST_TEST(error_text(checker::read_history(text_of(folder.path / "logs/history.jsonl"),
+                                              history)) == "");
   BOOST_TEST(history.size() > 10);
 }
 

@@ -2,7 +2,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-namespace kv::commands_sim {
+namespace kv::dialects_sim {
 BOOST_AUTO_TEST_SUITE(commands_sim_serializability)
 
 namespace {
@@ -49,4 +49,4 @@ BOOST_AUTO_TEST_CASE(reading_a_refused_write_is_an_anomaly) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::commands_sim
+}  // namespace kv::dialects_sim

@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(an_ask_line_runs_its_operation_once_at_the_given_time) {
                                        "at 40ms ask 1 get colour\nend 60ms"),
                            1};
   BOOST_TEST(!simulator.run().violation.has_value());
-  const std::vector<sim::Operation>& history = simulator.history();
+  const std::vector<checker::Operation>& history = simulator.history();
   BOOST_TEST_REQUIRE(history.size() == 2U);
   BOOST_TEST((history[0].call == Instant{} + milliseconds{20}));
   BOOST_TEST((history[0].result == Status::ok));
@@ -183,7 +183,7 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_ret
   simulator.run();
   int reads = 0;
   int refused = 0;
-  for (const sim::Operation& operation : simulator.history()) {
+  for (const checker::Operation& operation : simulator.history()) {
     if (operation.call > Instant{milliseconds{60}} && operation.call < Instant{milliseconds{220}}) {
       reads += operation.verb == Verb::get && operation.result != Status::unavailable ? 1 : 0;
       refused += operation.verb == Verb::put && operation.result == Status::unavailable ? 1 : 0;
@@ -213,7 +213,7 @@ BOOST_AUTO_TEST_CASE(the_host_times_out_a_write_that_the_replica_does_not_answer
                                        "at 30ms ask 1 put b 2\nend 200ms"),
                            1};
   BOOST_TEST(!simulator.run().violation.has_value());
-  const std::vector<sim::Operation>& history = simulator.history();
+  const std::vector<checker::Operation>& history = simulator.history();
   BOOST_TEST_REQUIRE(history.size() == 2U);
   BOOST_TEST((history[0].result == Status::unknown));
   BOOST_TEST((history[0].returned > Instant{milliseconds{70}}));
@@ -233,7 +233,7 @@ BOOST_AUTO_TEST_CASE(the_history_records_a_batch_as_one_operation_for_each_key) 
   // For each written value, the keys that got it.
   std::map<std::string, std::set<std::string>> keys;
   std::size_t guarded = 0;
-  for (const sim::Operation& operation : simulator.history()) {
+  for (const checker::Operation& operation : simulator.history()) {
     if (operation.verb != Verb::get) {
       keys[operation.value].insert(operation.key);
       guarded += operation.verb == Verb::compare_and_set ? 1 : 0;

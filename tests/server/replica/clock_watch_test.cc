@@ -4,7 +4,7 @@
 
 #include "common/os/clock.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 /// The ClockWatch of node 1 in a cluster of three.
@@ -60,4 +60,4 @@ BOOST_AUTO_TEST_CASE(one_peer_whose_clock_is_behind_causes_no_warning_about_the_
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::rpc
+}  // namespace kv::server

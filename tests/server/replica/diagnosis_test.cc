@@ -4,7 +4,7 @@
 
 #include "server/replica/flag_mistakes.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 /// Node 1 in a cluster of five. At first, every peer answers node 1 and has called it.
@@ -113,4 +113,4 @@ BOOST_AUTO_TEST_CASE(wildcards_and_host_names_that_may_match_the_rpc_address_cau
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::rpc
+}  // namespace kv::server

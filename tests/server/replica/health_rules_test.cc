@@ -4,7 +4,7 @@
 
 #include "common/core/turn_budget.h"
 
-namespace kv::rpc {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(replica_server_health)
 
 namespace {
@@ -268,4 +268,4 @@ BOOST_AUTO_TEST_CASE(a_replica_that_is_out_of_service_disconnects_its_clients_pe
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::rpc
+}  // namespace kv::server

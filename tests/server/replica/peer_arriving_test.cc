@@ -5,7 +5,7 @@
 #include "common/wire/link_signal.h"
 #include "tests/server/replica/peer_world.h"
 
-namespace kv::rpc {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(peer_arriving)
 
 namespace {
@@ -47,4 +47,4 @@ BOOST_AUTO_TEST_CASE(the_replica_gets_a_signal_when_the_port_of_a_lost_peer_refu
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::rpc
+}  // namespace kv::server

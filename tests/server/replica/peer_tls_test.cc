@@ -12,7 +12,7 @@
 #include "tests/server/replica/peer_world.h"
 #include "tests/server/replica/replica_world.h"
 
-namespace kv::rpc {
+namespace kv::server {
 namespace {
 
 std::unique_ptr<Replica> primary_backup(const ReplicaSettings& settings) {
@@ -105,10 +105,11 @@ BOOST_AUTO_TEST_CASE(replicas_replicate_over_tls_and_serve_only_rpc_clients_that
   BOOST_REQUIRE_MESSAGE(world.start(2, flags(2)), world.why);
   BOOST_TEST(waits.receive_line() == "OK\n");
   const auto get_with = [&](const host::TlsFiles& files, Duration timeout) {
-    RpcClient client{
-        {.servers = {world.ports[0].endpoint()}, .drive = RpcClient::Drive::caller, .tls = files},
-        [](Level, std::string_view) {}};
-    return client.call_and_wait(kv_get, Get{.key = "k"}, {}, timeout);
+    rpc::RpcClient client{{.servers = {world.ports[0].endpoint()},
+                           .drive = rpc::RpcClient::Drive::caller,
+                           .tls = files},
+                          [](Level, std::string_view) {}};
+    return client.call_and_wait(rpc::kv_get, rpc::Get{.key = "k"}, {}, timeout);
   };
   const auto got = get_with(certificates.signed_by("ours", "client"), std::chrono::seconds{30});
   BOOST_REQUIRE_MESSAGE(got.answer.has_value(), got.result.why);
@@ -132,4 +133,4 @@ BOOST_AUTO_TEST_CASE(a_replica_with_an_unreadable_tls_file_does_not_start_and_na
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::rpc
+}  // namespace kv::server

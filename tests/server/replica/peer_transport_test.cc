@@ -17,7 +17,7 @@
 #include "server/replica/peers/peer_messages.h"
 #include "tests/server/replica/peer_world.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 BOOST_AUTO_TEST_SUITE(phase2_peer_transport)
 
@@ -47,7 +47,7 @@ BOOST_AUTO_TEST_CASE(child_programs_inherit_no_socket_of_a_server_a_client_or_a_
   Station one{1};
   Station two{2};
   connect_all({&one, &two});
-  RpcClient client{{.servers = {one.server->address()}}, [](Level, std::string_view) {}};
+  rpc::RpcClient client{{.servers = {one.server->address()}}, [](Level, std::string_view) {}};
   client.call_and_wait({.method = 9}, std::chrono::seconds{30});
   BOOST_TEST(client.connected());
   BOOST_TEST(sockets_for_children() == before);
@@ -183,9 +183,9 @@ BOOST_AUTO_TEST_CASE(replicas_that_were_started_with_different_peers_refuse_each
 BOOST_AUTO_TEST_CASE(a_caller_that_names_no_versions_is_refused_and_told_the_upgrade_step) {
   const Bytes its_hello{"\x07quintet\1\1\1\2\3\1\1\1\2\1\3\0", 20};  // of release 0.1.0
   Station two{2};
-  RpcClient client{{.servers = {two.server->address()}, .drive = RpcClient::Drive::caller},
-                   nullptr};
-  const CallResult answer =
+  rpc::RpcClient client{
+      {.servers = {two.server->address()}, .drive = rpc::RpcClient::Drive::caller}, nullptr};
+  const rpc::CallResult answer =
       client.call_and_wait({.method = 8, .body = its_hello}, std::chrono::seconds{30});
   const std::string refusal = wire::decode<PeerWelcome>(answer.body).value().refusal;
   BOOST_TEST(refusal.starts_with("node 1 runs an older version"), refusal);
@@ -195,17 +195,17 @@ BOOST_AUTO_TEST_CASE(a_caller_that_names_no_versions_is_refused_and_told_the_upg
 
 BOOST_AUTO_TEST_CASE(the_transport_sends_no_messages_to_a_replica_that_names_no_versions) {
   std::atomic<int> messages{0};
-  Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
-  its_methods.add(8, "peer.hello", Safety::idempotent, {.comes_first = true},
-                  Dispatcher::Handler{[](const CallContext&, ByteView) {
-                    return CallResult{.body = "\1\2"};  // the welcome of 0.1.0: "I am node 2"
+  rpc::Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
+  its_methods.add(8, "peer.hello", rpc::Safety::idempotent, {.comes_first = true},
+                  rpc::Dispatcher::Handler{[](const rpc::CallContext&, ByteView) {
+                    return rpc::CallResult{.body = "\1\2"};  // the welcome of 0.1.0: "I am node 2"
                   }});
-  its_methods.add(9, "peer.messages", Safety::never, {},
-                  Dispatcher::Handler{[&](const CallContext&, ByteView) {
+  its_methods.add(9, "peer.messages", rpc::Safety::never, {},
+                  rpc::Dispatcher::Handler{[&](const rpc::CallContext&, ByteView) {
                     ++messages;
-                    return CallResult{};
+                    return rpc::CallResult{};
                   }});
-  RpcServer old{{}, its_methods, [](Level, std::string_view) {}};
+  rpc::RpcServer old{{}, its_methods, [](Level, std::string_view) {}};
   BOOST_REQUIRE_EQUAL(old.start(), "");
   Station one{1};
   one.peers_at({one.server->address(), old.address()});
@@ -221,13 +221,13 @@ BOOST_AUTO_TEST_CASE(
     a_peer_of_a_newer_release_is_accepted_only_if_both_support_a_common_message_version) {
   Station one{1};
   one.peers_at({one.server->address(), one.server->address()});
-  RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},
-                   nullptr};
+  rpc::RpcClient client{
+      {.servers = {one.server->address()}, .drive = rpc::RpcClient::Drive::caller}, nullptr};
   const auto refusal_of = [&](PeerVersions versions) {
     const Bytes hello = wire::encode(PeerHello{
                             .cluster = "quintet", .from = {2}, .to = {1}, .versions = versions}) +
                         "\3new";  // a field that only the newer version knows
-    const CallResult answer =
+    const rpc::CallResult answer =
         client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{30});
     return wire::decode<PeerWelcome>(answer.body).value_or(PeerWelcome{.refusal = "?"}).refusal;
   };
@@ -335,7 +335,7 @@ BOOST_AUTO_TEST_CASE(a_replica_with_an_outdated_member_list_accepts_a_new_member
 BOOST_AUTO_TEST_CASE(
     an_address_in_the_routes_flag_takes_precedence_over_the_address_in_the_member_list) {
   Station two{2};
-  Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
+  rpc::Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
   RpcPeerTransport::Options options;
   options.self = {1};
   options.routes = {{.node = {2}, .rpc = two.server->address()}};
@@ -350,8 +350,8 @@ BOOST_AUTO_TEST_CASE(
 BOOST_AUTO_TEST_CASE(a_message_that_is_damaged_or_names_the_wrong_sender_or_receiver_is_refused) {
   Station one{1};
   one.peers_at({one.server->address(), one.server->address(), one.server->address()});
-  RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},
-                   nullptr};
+  rpc::RpcClient client{
+      {.servers = {one.server->address()}, .drive = rpc::RpcClient::Drive::caller}, nullptr};
   const auto code_of = [&](const Bytes& body) {
     return client.call_and_wait({.method = 9, .body = body}, std::chrono::seconds{10}).code;
   };
@@ -360,22 +360,22 @@ BOOST_AUTO_TEST_CASE(a_message_that_is_damaged_or_names_the_wrong_sender_or_rece
     wire::append_frame(bytes, {.from = {from}, .to = {to}, .msg = 1, .body = "m"});
     return bytes;
   };
-  BOOST_TEST((code_of(frame(2, 1)) == Code::data_loss));  // before the hello
+  BOOST_TEST((code_of(frame(2, 1)) == rpc::Code::data_loss));  // before the hello
   const Bytes hello = wire::encode(
       PeerHello{.cluster = "quintet", .from = {2}, .to = {1}, .versions = peer_versions});
   client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{10});
-  BOOST_TEST((code_of(frame(2, 1)) == Code::ok));
-  BOOST_TEST((code_of(frame(3, 1)) == Code::data_loss));
-  BOOST_TEST((code_of(frame(2, 1) + frame(3, 1)) == Code::data_loss));
-  BOOST_TEST((code_of(frame(1, 1)) == Code::data_loss));
-  BOOST_TEST((code_of(frame(2, 3)) == Code::data_loss));
-  BOOST_TEST((code_of(frame(9, 1)) == Code::data_loss));
+  BOOST_TEST((code_of(frame(2, 1)) == rpc::Code::ok));
+  BOOST_TEST((code_of(frame(3, 1)) == rpc::Code::data_loss));
+  BOOST_TEST((code_of(frame(2, 1) + frame(3, 1)) == rpc::Code::data_loss));
+  BOOST_TEST((code_of(frame(1, 1)) == rpc::Code::data_loss));
+  BOOST_TEST((code_of(frame(2, 3)) == rpc::Code::data_loss));
+  BOOST_TEST((code_of(frame(9, 1)) == rpc::Code::data_loss));
   Bytes damaged = frame(2, 1);
   damaged.back() ^= 1;
-  BOOST_TEST((code_of(damaged) == Code::data_loss));
+  BOOST_TEST((code_of(damaged) == rpc::Code::data_loss));
   BOOST_TEST(one.wait_for(1).size() == 1U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::rpc
+}  // namespace kv::server

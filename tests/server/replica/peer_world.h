@@ -18,14 +18,14 @@
 #include "tests/eventually.h"
 #include "tests/must.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 /// One replica's transport with its own RPC server, its received messages and its log.
 struct Station {
   explicit Station(std::uint32_t number, const host::Endpoint& listen = {},
                    std::string its_secret = "", std::string its_cluster = "quintet",
                    const host::TlsFiles& tls = {}, std::vector<NodeId> founders = {},
-                   RpcServer::Options options = {}, std::uint32_t phase = 0)
+                   rpc::RpcServer::Options options = {}, std::uint32_t phase = 0)
       : self{number}, secret(std::move(its_secret)), cluster(std::move(its_cluster)) {
     const auto notice = [this](Level, std::string_view fields) { log_event(fields); };
     RpcPeerTransport::Options ours;
@@ -44,7 +44,7 @@ struct Station {
     options.listen = listen;
     options.secret = secret;
     options.tls = tls;
-    server = std::make_unique<RpcServer>(options, dispatcher, notice);
+    server = std::make_unique<rpc::RpcServer>(options, dispatcher, notice);
     BOOST_REQUIRE_EQUAL(server->start(), "");
   }
   ~Station() {
@@ -115,9 +115,9 @@ struct Station {
   const NodeId self;
   const std::string secret;
   const std::string cluster;
-  Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
+  rpc::Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
   std::unique_ptr<RpcPeerTransport> transport;
-  std::unique_ptr<RpcServer> server;
+  std::unique_ptr<rpc::RpcServer> server;
 
   std::mutex mutex;  // guards the fields below
   std::condition_variable changed;
@@ -145,4 +145,4 @@ inline void connect_all(const std::vector<Station*>& stations) {
   }
 }
 
-}  // namespace kv::rpc
+}  // namespace kv::server

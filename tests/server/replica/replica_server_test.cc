@@ -15,7 +15,7 @@
 #include "tests/eventually.h"
 #include "tests/server/replica/replica_world.h"
 
-namespace kv::rpc {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(phase2_replica_server)
 
 namespace {
@@ -45,8 +45,9 @@ BOOST_AUTO_TEST_CASE(
   ReplicaWorld world{1, journaling};
   world.start(1);
   BOOST_TEST(world.ask(1, "PUT k v") == "OK");
-  RpcClient client{{.servers = {world.ports[0].endpoint()}, .drive = RpcClient::Drive::caller}, {}};
-  const auto put = client.call_and_wait(kv_put, Put{.key = "r", .value = "over RPC"}, {},
+  rpc::RpcClient client{
+      {.servers = {world.ports[0].endpoint()}, .drive = rpc::RpcClient::Drive::caller}, {}};
+  const auto put = client.call_and_wait(rpc::kv_put, rpc::Put{.key = "r", .value = "over RPC"}, {},
                                         std::chrono::seconds{10});
   BOOST_REQUIRE(put.answer.has_value());
   BOOST_TEST((put.answer->status == Status::ok));
@@ -139,14 +140,16 @@ BOOST_AUTO_TEST_CASE(a_replica_is_refused_if_its_value_of_a_cluster_wide_flag_di
 BOOST_AUTO_TEST_CASE(a_replica_whose_members_are_fixed_refuses_a_change_of_members_over_rpc) {
   ReplicaWorld world{1, journaling};
   world.start(1);
-  RpcClient client{{.servers = {world.ports[0].endpoint()}, .drive = RpcClient::Drive::caller}, {}};
+  rpc::RpcClient client{
+      {.servers = {world.ports[0].endpoint()}, .drive = rpc::RpcClient::Drive::caller}, {}};
   const auto change = client.call_and_wait(
       members_change, MemberChange{.verb = MemberVerb::add, .node = {2}, .address = "127.0.0.1:1"},
       {}, std::chrono::seconds{10});
   BOOST_REQUIRE(change.answer.has_value());
   BOOST_TEST((change.answer->status == Status::bad_request));
   BOOST_TEST(change.answer->why.contains("cannot change"));
-  const auto list = client.call_and_wait(members_list, Nothing{}, {}, std::chrono::seconds{10});
+  const auto list =
+      client.call_and_wait(members_list, rpc::Nothing{}, {}, std::chrono::seconds{10});
   BOOST_REQUIRE(list.answer.has_value());
   BOOST_TEST(list.answer->members.empty());
 }
@@ -246,4 +249,4 @@ BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_a_message_that_says_what_is_al
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -18,7 +18,7 @@
 #include "tests/must.h"
 #include "tests/phase1_sockets/socket_client.h"
 
-namespace kv::rpc {
+namespace kv::server {
 
 struct ReplicaWorld {
   using Make = std::function<std::unique_ptr<Replica>(const ReplicaSettings&)>;
@@ -90,9 +90,9 @@ struct ReplicaWorld {
 
   std::filesystem::path folder;
   ReplicaProgram program;
-  std::vector<HeldPort> ports;
+  std::vector<rpc::HeldPort> ports;
   std::vector<std::unique_ptr<ReplicaServer>> servers;
   std::string why;  // the error of the last start()
 };
 
-}  // namespace kv::rpc
+}  // namespace kv::server

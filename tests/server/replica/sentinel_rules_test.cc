@@ -5,7 +5,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-namespace kv::rpc {
+namespace kv::server {
 BOOST_AUTO_TEST_SUITE(replica_server_sentinel)
 
 namespace {
@@ -208,4 +208,4 @@ BOOST_FIXTURE_TEST_CASE(clients_are_given_only_a_peer_address_that_they_can_reac
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::rpc
+}  // namespace kv::server

@@ -29,9 +29,9 @@ constexpr Link back{{2}, {1}};
 class World {
  public:
   World() {
-    loop_ = must(sockets::EventLoop::open());
+    loop_ = must(host::EventLoop::open());
     proxy_ = must(FaultProxy::open(*loop_, 2, 1));
-    server_ = must(sockets::listen_tcp({.host = "127.0.0.1", .port = 0}));
+    server_ = must(host::listen_tcp({.host = "127.0.0.1", .port = 0}));
     ::fcntl(server_.number(), F_SETFL, 0);
     ::setsockopt(server_.number(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     proxy_->set_target({2}, host::address_of(server_.number()));
@@ -64,7 +64,7 @@ class World {
 
   /// Whether another server could listen at the link's port.
   bool port_is_free() {
-    return sockets::listen_tcp({.host = "127.0.0.1", .port = proxy_->port(there)}).has_value();
+    return host::listen_tcp({.host = "127.0.0.1", .port = proxy_->port(there)}).has_value();
   }
 
   void node_2_is(bool up) {
@@ -100,7 +100,7 @@ class World {
     return ::connect(client.number(), to, sizeof address) == 0 ? 0 : errno;
   }
 
-  std::unique_ptr<sockets::EventLoop> loop_;
+  std::unique_ptr<host::EventLoop> loop_;
   std::unique_ptr<FaultProxy> proxy_;
   Descriptor server_;
   std::thread thread_;

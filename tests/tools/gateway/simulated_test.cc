@@ -122,9 +122,9 @@ class Crowd {
     count(8);
     count(8);
     etcd_.run();
-    const sim::CheckResult result = sim::check_history({history_.begin(), history_.end()});
-    BOOST_REQUIRE_MESSAGE(result.verdict == sim::Verdict::linearizable,
-                          sim::describe(result.counterexample));
+    const checker::CheckResult result = checker::check_history({history_.begin(), history_.end()});
+    BOOST_REQUIRE_MESSAGE(result.verdict == checker::Verdict::linearizable,
+                          checker::describe(result.counterexample));
     etcd_.faults = 0;
     any_gateway().submit(redis({{"incr", "count"}}), [this](const Reply& reply) {
       const int before = std::stoi(answer_in(reply).substr(1)) - 1;
@@ -153,7 +153,7 @@ class Crowd {
     send(command, history_.back(), left, 3);
   }
 
-  void send(const Command& command, sim::Operation& operation, std::uint64_t left, int tries) {
+  void send(const Command& command, checker::Operation& operation, std::uint64_t left, int tries) {
     any_gateway().submit(command, [this, command, &operation, left, tries](const Reply& reply) {
       const bool is_final = reply.status <= Status::conflict;
       // A client whose answer got lost asks again too.
@@ -181,7 +181,7 @@ class Crowd {
   FakeEtcd etcd_;
   Random random_;
   std::deque<Gateway> gateways_;
-  std::deque<sim::Operation> history_;
+  std::deque<checker::Operation> history_;
   std::map<std::string, std::string> seen_;
   int counted_ = 0;
   int perhaps_counted_ = 0;

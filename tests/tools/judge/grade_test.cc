@@ -89,8 +89,8 @@ struct GradeFixture {
         }
       }
     }
-    return result_of(tests.front(), record, {.kind = sim::Verdict::linearizable, .sentence = {}},
-                     15s);
+    return result_of(tests.front(), record,
+                     {.kind = checker::Verdict::linearizable, .sentence = {}}, 15s);
   }
 
   bool is_cut_off(NodeId node) const {
@@ -109,7 +109,7 @@ struct GradeFixture {
   const std::vector<GradedTest> tests = graded_tests(5, /*kills=*/true);
   const TestRun run;
   Instant now{};
-  std::unique_ptr<sockets::EventLoop> loop = *sockets::EventLoop::open();
+  std::unique_ptr<host::EventLoop> loop = *host::EventLoop::open();
   Router router{*loop, Random{1}, [](const Router::Letter&) {}};
   Clients clients{5, 200, Random{2}};
   Services services{Random{3}};

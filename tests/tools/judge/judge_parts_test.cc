@@ -87,11 +87,11 @@ BOOST_AUTO_TEST_CASE(the_judge_does_not_pass_a_program_with_too_few_successes) {
     return verdict_of(record, "h").sentence;
   };
   for (const Verb verb : {Verb::get, Verb::put, Verb::compare_and_set}) {
-    BOOST_TEST(sentence_without([verb](const sim::Operation& each) {
+    BOOST_TEST(sentence_without([verb](const checker::Operation& each) {
                  return each.verb == verb;
                }).starts_with("Cannot tell: after the first fault only"));
   }
-  BOOST_TEST(sentence_without([&whole](const sim::Operation& each) {
+  BOOST_TEST(sentence_without([&whole](const checker::Operation& each) {
                return each.call >= *whole.calm_since;
              }).starts_with("Cannot tell: no read succeeded after the last fault"));
 }

@@ -53,7 +53,7 @@ struct RoundFixture {
     }
   }
 
-  std::unique_ptr<sockets::EventLoop> loop = *sockets::EventLoop::open();
+  std::unique_ptr<host::EventLoop> loop = *host::EventLoop::open();
   std::vector<std::string> arrived;
   Router router{*loop, Random{1},
                 [this](const Router::Letter& letter) { arrived.push_back(letter.line); }};

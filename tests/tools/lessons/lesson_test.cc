@@ -30,9 +30,9 @@ std::string course_of(const Lesson& lesson) {
   BOOST_TEST(damage_in(*run, lesson.phase).empty());
   BOOST_TEST(joined(mismatches_of(lesson, *run, Rule::kept), " ") == "");
   std::string course = !steps_text(lesson, *run).contains("split vote") ? "" : "split; ";
-  std::vector<sim::Operation> history = run->history;
-  std::ranges::sort(history, {}, &sim::Operation::call);
-  for (const sim::Operation& operation : history) {
+  std::vector<checker::Operation> history = run->history;
+  std::ranges::sort(history, {}, &checker::Operation::call);
+  for (const checker::Operation& operation : history) {
     course.append(operation.value).append(" ").append(name_of(operation.result)).append("; ");
   }
   return course;

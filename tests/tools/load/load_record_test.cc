@@ -41,18 +41,18 @@ struct World {
     const Outcome outcome = connected_load(plan)->run();
     std::ifstream file{path};
     const std::string text{std::istreambuf_iterator<char>{file}, {}};
-    const Result<> read = sim::read_history(text, history);
+    const Result<> read = checker::read_history(text, history);
     BOOST_TEST(read.has_value(), why_failed(read));
     return outcome;
   }
 
   bool is_linearizable() const {
-    return sim::check_history(history).verdict == sim::Verdict::linearizable;
+    return checker::check_history(history).verdict == checker::Verdict::linearizable;
   }
 
   std::filesystem::path path;
   Plan plan;
-  std::vector<sim::Operation> history;
+  std::vector<checker::Operation> history;
 };
 
 }  // namespace
@@ -93,7 +93,7 @@ BOOST_AUTO_TEST_CASE(without_ids_a_write_on_a_broken_connection_is_unknown) {
   const Outcome outcome = world.run();
   BOOST_TEST(outcome.unknown == server.cut_off());
   BOOST_TEST(outcome.ops + outcome.unknown == ops);
-  BOOST_TEST(std::ranges::count(world.history, Status::unknown, &sim::Operation::result) ==
+  BOOST_TEST(std::ranges::count(world.history, Status::unknown, &checker::Operation::result) ==
              static_cast<std::ptrdiff_t>(outcome.unknown));
   BOOST_TEST(world.is_linearizable());
 }
@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(readers_only_read_and_the_others_do_what_the_mix_says) {
   world.plan.readers = 1;
   BOOST_TEST(world.run().ops == ops);
   BOOST_TEST(server.gets() > 0U);
-  for (const sim::Operation& operation : world.history) {
+  for (const checker::Operation& operation : world.history) {
     BOOST_TEST((operation.verb == Verb::get) == (operation.client == 0));
   }
 }

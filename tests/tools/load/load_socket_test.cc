@@ -8,7 +8,7 @@ namespace kv::load {
 BOOST_AUTO_TEST_SUITE(tools_load_socket)
 
 BOOST_AUTO_TEST_CASE(of_a_names_addresses_the_one_that_is_served_is_taken) {
-  const sockets::DoorWorld world;  // on 127.0.0.1; localhost is ::1 too, where there is IPv6
+  const server::DoorWorld world;  // on 127.0.0.1; localhost is ::1 too, where there is IPv6
   for (const Transport transport : {Transport::tcp, Transport::udp}) {
     const auto& address = transport == Transport::tcp ? world.door->tcp() : world.door->udp();
     const Target target{.transport = transport,

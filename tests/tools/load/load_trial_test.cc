@@ -10,7 +10,7 @@
 namespace kv::load {
 namespace {
 
-using sim::HistoryTime;
+using checker::HistoryTime;
 
 constexpr HistoryTime at{std::chrono::nanoseconds{100}};
 constexpr HistoryTime later{std::chrono::nanoseconds{300}};
@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_SUITE(tools_load_trial)
 BOOST_AUTO_TEST_CASE(an_acknowledged_put_is_ok_from_its_call_to_its_answer) {
   Trial trial = begun(puts());
   BOOST_TEST((trial.answered(answer(Status::ok)) == Trial::Next::over));
-  const sim::Operation& operation = trial.end(later);
+  const checker::Operation& operation = trial.end(later);
   BOOST_TEST((operation.result == Status::ok));
   BOOST_TEST((operation.call == at));
   BOOST_TEST((operation.returned == later));
@@ -79,9 +79,9 @@ BOOST_AUTO_TEST_CASE(a_write_that_was_sent_and_not_answered_is_unknown_for_ever)
   Trial trial = begun(puts());
   BOOST_TEST((trial.attempt_failed(true) == Trial::Next::again));
   trial.give_up();
-  const sim::Operation& operation = trial.end(later);
+  const checker::Operation& operation = trial.end(later);
   BOOST_TEST((operation.result == Status::unknown));
-  BOOST_TEST((operation.returned == sim::never_returned));
+  BOOST_TEST((operation.returned == checker::never_returned));
 }
 
 BOOST_AUTO_TEST_CASE(an_operation_that_never_left_is_unavailable) {

@@ -20,7 +20,7 @@ namespace {
 
 using Files = HistoryFiles;
 
-CheckReport check(const std::vector<std::string>& files, const sim::CheckLimits& limits = {}) {
+CheckReport check(const std::vector<std::string>& files, const checker::CheckLimits& limits = {}) {
   return check_files(files, limits);
 }
 
@@ -181,7 +181,7 @@ BOOST_AUTO_TEST_CASE(a_search_that_reaches_its_step_limit_says_cannot_tell) {
 
 BOOST_AUTO_TEST_CASE(more_steps_are_advised_only_if_no_other_limit_stops_the_search) {
   const Files files;
-  const auto advises = [&files](const std::string& text, const sim::CheckLimits& limits) {
+  const auto advises = [&files](const std::string& text, const checker::CheckLimits& limits) {
     const CheckReport told = check({files.add("history", text)}, limits);
     BOOST_TEST(told.exit_code == 2);
     return told.output.contains("--steps");
@@ -199,9 +199,9 @@ BOOST_AUTO_TEST_CASE(more_steps_are_advised_only_if_no_other_limit_stops_the_sea
   };
   BOOST_TEST(advises(write_a + read_a, {.steps_max = 1}));
   BOOST_TEST(!advises(write_a + read_a, {.configurations_max = 0}));
-  BOOST_TEST(!advises(overlapping_puts("k", sim::pending_max + 1), {}));
+  BOOST_TEST(!advises(overlapping_puts("k", checker::pending_max + 1), {}));
   for (const char* const key : {"k", "later"}) {
-    const std::string crowd = overlapping_puts(key, sim::pending_max + 1);
+    const std::string crowd = overlapping_puts(key, checker::pending_max + 1);
     BOOST_TEST(!advises(write_a + crowd, {.steps_max = 1}), key);
   }
 }

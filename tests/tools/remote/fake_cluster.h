@@ -28,7 +28,7 @@ class FakeCluster final : public ClusterClient {
   ServerStatus& at(std::uint32_t node) { return running.at(address_of(node)); }
   void kill(std::uint32_t node) { running.erase(address_of(node)); }
 
-  Reply change_role(const std::string&, const rpc::RoleChange&) override {
+  Reply change_role(const std::string&, const server::RoleChange&) override {
     return {.status = Status::bad_request, .why = "it has no roles that end alone"};
   }
 

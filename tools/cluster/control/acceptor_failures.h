@@ -36,7 +36,7 @@ class AcceptorFailures {
   Cluster& cluster_;
   Random random_;
   NodeId victim_;
-  sockets::Alarm turn_;
+  host::Alarm turn_;
   LocalCalls calls_;
 };
 

@@ -21,7 +21,7 @@
 namespace kv::cluster {
 namespace {
 
-using sockets::Descriptor;
+using host::Descriptor;
 
 Descriptor open_folder(const std::string& dir) {
   return Descriptor{::open(dir.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
@@ -140,7 +140,7 @@ class ControlServer::Caller final : public ControlCall,
   bool ended_ = false;
 };
 
-Result<std::unique_ptr<ControlServer>> ControlServer::open(sockets::EventLoop& loop,
+Result<std::unique_ptr<ControlServer>> ControlServer::open(host::EventLoop& loop,
                                                            const std::string& dir, Handle handle) {
   if (connect_control(dir)) {
     return Error{"a cluster runs in " + dir + " already"};

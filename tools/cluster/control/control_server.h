@@ -44,8 +44,8 @@ class ControlServer {
   using Handle = std::function<void(const std::shared_ptr<ControlCall>&, const ControlRequest&)>;
 
   /// Listens in `dir`. Fails if another cluster does that already.
-  static Result<std::unique_ptr<ControlServer>> open(sockets::EventLoop& loop,
-                                                     const std::string& dir, Handle handle);
+  static Result<std::unique_ptr<ControlServer>> open(host::EventLoop& loop, const std::string& dir,
+                                                     Handle handle);
   ControlServer(const ControlServer&) = delete;
   ControlServer& operator=(const ControlServer&) = delete;
   ~ControlServer();  // removes the socket
@@ -53,27 +53,27 @@ class ControlServer {
  private:
   class Caller;
 
-  ControlServer(sockets::EventLoop& loop, std::string path, Handle handle)
+  ControlServer(host::EventLoop& loop, std::string path, Handle handle)
       : loop_(loop), path_(std::move(path)), handle_(std::move(handle)) {}
   bool listen_in(const std::string& dir);
   void accept();
   void forget(const Caller* caller);
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   std::string path_;
   Handle handle_;
-  sockets::Descriptor folder_;  // keeps its inode's number, which names an abstract socket
-  sockets::Descriptor socket_;
+  host::Descriptor folder_;  // keeps its inode's number, which names an abstract socket
+  host::Descriptor socket_;
   bool is_abstract_ = false;
-  sockets::EventPointer event_;
+  host::EventPointer event_;
   std::list<std::shared_ptr<Caller>> callers_;
 };
 
 /// Connects to the cluster that runs in `dir`. Fails if there is none.
-Result<sockets::Descriptor> connect_control(const std::string& dir);
+Result<host::Descriptor> connect_control(const std::string& dir);
 
 /// After Ctrl-Z a cluster's socket still takes a command, and nobody answers. This returns that
 /// cluster's process for a socket from connect_control(), or 0 if the cluster is not suspended.
-pid_t suspended_process_at(const sockets::Descriptor& socket);
+pid_t suspended_process_at(const host::Descriptor& socket);
 
 }  // namespace kv::cluster

@@ -108,8 +108,8 @@ int print_status(int socket, std::size_t columns) {
 }
 
 /// Without --dir: the cluster in the default folder, or else the one of `quintet run`.
-Result<sockets::Descriptor> connect_to_the_running_cluster() {
-  Result<sockets::Descriptor> socket = cluster::connect_control(cluster::Plan{}.dir);
+Result<host::Descriptor> connect_to_the_running_cluster() {
+  Result<host::Descriptor> socket = cluster::connect_control(cluster::Plan{}.dir);
   if (socket) {
     return socket;
   }
@@ -212,7 +212,7 @@ int run_local_ctl(const CtlFlags& ctl) {
     text = std::move(*scenario);
     words.resize(1);
   }
-  const Result<sockets::Descriptor> socket =
+  const Result<host::Descriptor> socket =
       ctl.dir.empty() ? connect_to_the_running_cluster() : cluster::connect_control(ctl.dir);
   if (!socket) {
     return fail(socket.error().message);

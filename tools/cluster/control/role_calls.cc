@@ -35,7 +35,7 @@ void RoleCalls::change(NodeId node, const std::string& role, bool kills,
   }
   calls_.start(
       remote::ClusterClient::answer_timeout_default,
-      [node, address = *address, wanted = rpc::RoleChange{.role = role, .kills = kills}](
+      [node, address = *address, wanted = server::RoleChange{.role = role, .kills = kills}](
           remote::ClusterClient& client) -> Result<> {
         const Reply reply = client.change_role(address, wanted);
         if (reply.status != Status::ok) {

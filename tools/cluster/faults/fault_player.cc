@@ -68,7 +68,7 @@ struct FaultPlayer::Play {
   }
 };
 
-FaultPlayer::FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
+FaultPlayer::FaultPlayer(host::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
                          std::uint64_t seed, ChangeRole change_role)
     : loop_(loop),
       cluster_(cluster),
@@ -543,7 +543,7 @@ void FaultPlayer::log_event(const char* event, const Active& active, const std::
 
 void FaultPlayer::after(Duration delay, std::function<void()> task) {
   const auto position = alarms_.emplace(alarms_.end());
-  *position = std::make_shared<sockets::Alarm>(loop_, [this, position, task = std::move(task)] {
+  *position = std::make_shared<host::Alarm>(loop_, [this, position, task = std::move(task)] {
     loop_.post([alarm = std::move(*position)] {});  // it is destroyed after its own call
     alarms_.erase(position);
     task();

@@ -33,8 +33,8 @@ class FaultPlayer {
   using ChangeRole =
       std::function<void(NodeId, const std::string& role, bool kills, const FaultTarget::Done&)>;
 
-  FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
-              std::uint64_t seed, ChangeRole change_role = {});
+  FaultPlayer(host::EventLoop& loop, FaultTarget& cluster, FindRole find_role, std::uint64_t seed,
+              ChangeRole change_role = {});
   FaultPlayer(const FaultPlayer&) = delete;
   FaultPlayer& operator=(const FaultPlayer&) = delete;
   ~FaultPlayer();
@@ -99,7 +99,7 @@ class FaultPlayer {
   void log_event(const char* event, const Active& active, const std::string& why);
   void after(Duration delay, std::function<void()> task);
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   FaultTarget& cluster_;
   FindRole find_role_;
   ChangeRole change_role_;
@@ -108,7 +108,7 @@ class FaultPlayer {
   std::vector<std::shared_ptr<Active>> weathers_;  // for all links, the latest last
   std::uint64_t heals_ = 0;                        // how many times heal() was called
   std::size_t links_healing_ = 0;  // their fault has ended, and they return one by one
-  std::list<std::shared_ptr<sockets::Alarm>> alarms_;
+  std::list<std::shared_ptr<host::Alarm>> alarms_;
 };
 
 /// The fault as in a scenario file: "partition 1,2|3,4,5".

@@ -39,7 +39,7 @@ host::Descriptor hold_port(std::uint16_t port) {
 
 }  // namespace
 
-Result<std::unique_ptr<FaultProxy>> FaultProxy::open(sockets::EventLoop& loop, std::uint32_t nodes,
+Result<std::unique_ptr<FaultProxy>> FaultProxy::open(host::EventLoop& loop, std::uint32_t nodes,
                                                      std::uint64_t seed) {
   std::unique_ptr<FaultProxy> proxy{new FaultProxy{loop, seed}};
   for (std::uint32_t from = 1; from <= nodes; ++from) {
@@ -58,7 +58,7 @@ Result<std::unique_ptr<FaultProxy>> FaultProxy::open(sockets::EventLoop& loop, s
   return proxy;
 }
 
-FaultProxy::FaultProxy(sockets::EventLoop& loop, std::uint64_t seed) : loop_(loop), random_(seed) {}
+FaultProxy::FaultProxy(host::EventLoop& loop, std::uint64_t seed) : loop_(loop), random_(seed) {}
 
 FaultProxy::~FaultProxy() = default;
 

@@ -40,7 +40,7 @@ class FaultProxy final : public FaultyLinks {
   static constexpr Duration resend_time = std::chrono::milliseconds{200};  // the shortest in TCP
 
   /// Reserves a free port for each link among nodes 1 to `nodes`. Fails if there is none.
-  static Result<std::unique_ptr<FaultProxy>> open(sockets::EventLoop& loop, std::uint32_t nodes,
+  static Result<std::unique_ptr<FaultProxy>> open(host::EventLoop& loop, std::uint32_t nodes,
                                                   std::uint64_t seed);
   ~FaultProxy() override;
 
@@ -81,13 +81,13 @@ class FaultProxy final : public FaultyLinks {
     FaultProxy* proxy;
     Link link;
     host::Descriptor socket;
-    sockets::EventPointer event;  // null while the port refuses
-    std::uint16_t port = 0;       // 0: a Unix socket, which always listens
+    host::EventPointer event;  // null while the port refuses
+    std::uint16_t port = 0;    // 0: a Unix socket, which always listens
 
     void take() { proxy->accept(*this); }
   };
 
-  FaultProxy(sockets::EventLoop& loop, std::uint64_t seed);
+  FaultProxy(host::EventLoop& loop, std::uint64_t seed);
   Listener& add_listener(Link link, host::Descriptor socket, std::uint16_t port);
   void adjust_ports();
   void accept(const Listener& listener);
@@ -96,7 +96,7 @@ class FaultProxy final : public FaultyLinks {
   bool refused(Link link) const { return lines_.at(link).reset > 0; }
   Duration draw_delay(Link link);
 
-  sockets::EventLoop& loop_;
+  host::EventLoop& loop_;
   Random random_;
   sim::NetworkConfig weather_ = calm;
   std::map<Link, Line> lines_;

@@ -40,9 +40,9 @@ class ProxyPipe {
     Link link;
     host::Descriptor* from = nullptr;
     host::Descriptor* to = nullptr;
-    sockets::EventPointer readable;
-    sockets::EventPointer writable;
-    sockets::EventPointer due;
+    host::EventPointer readable;
+    host::EventPointer writable;
+    host::EventPointer due;
     std::deque<Chunk> held;
     std::size_t sent = 0;  // of the first chunk
     std::size_t held_bytes = 0;

@@ -60,7 +60,7 @@ class ScriptPlayer {
   Cluster::Done done_;
   ReplicaProcess client_;
   RollCall roll_call_;
-  sockets::Alarm pause_;
+  host::Alarm pause_;
   std::size_t played_ = 0;  // the lines that have begun
   std::string transport_;   // "tcp", "udp" or "rpc"
   std::string last_key_;

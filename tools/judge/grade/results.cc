@@ -31,7 +31,7 @@ std::string unserved_text(const Record& record, const Standstill& standstill) {
   std::size_t refused = 0;
   std::size_t served = 0;
   for (const Request& request : record.requests) {
-    if (request.operation.call >= sim::HistoryTime{standstill.since}) {
+    if (request.operation.call >= checker::HistoryTime{standstill.since}) {
       const bool is_served = request.operation.result <= Status::conflict;
       ++(request.answered_by.value == 0 ? silent : is_served ? served : refused);
     }
@@ -112,7 +112,7 @@ std::string outcome_text(const TestResult& result) {
 
 TestResult result_of(const GradedTest& test, const Record& record, const Verdict& verdict,
                      Duration progress_within) {
-  if (verdict.kind == sim::Verdict::not_linearizable) {
+  if (verdict.kind == checker::Verdict::not_linearizable) {
     return {test.name, Outcome::failed, verdict.sentence};
   }
   if (record.failure) {
@@ -130,7 +130,7 @@ TestResult result_of(const GradedTest& test, const Record& record, const Verdict
   if (record.standstill) {
     return {test.name, Outcome::failed, standstill_text(record)};
   }
-  if (verdict.kind == sim::Verdict::cannot_tell) {
+  if (verdict.kind == checker::Verdict::cannot_tell) {
     return {test.name, Outcome::undecided, verdict.sentence};
   }
   return {test.name, record.why_not_played ? Outcome::not_played : Outcome::passed,

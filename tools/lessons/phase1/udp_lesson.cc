@@ -81,13 +81,13 @@ class UdpLesson {
 };
 
 Result<> serve_udp_lesson(const Lesson& lesson, SocketStage& stage) {
-  const sockets::Backend backend{/*shards=*/1, lesson.seed, /*memory_max=*/0};
+  const Backend backend{/*shards=*/1, lesson.seed, /*memory_max=*/0};
   backend.once->observe_repetitions([&stage](const Origin& origin) {
     host::LogWriter{stage.server_log()}.write(Level::debug, wire::repetition_fields(origin));
   });
-  sockets::FrontDoorOptions options;
+  server::FrontDoorOptions options;
   options.udp = {};
-  const auto door = sockets::FrontDoor::open(*backend.once, stage.server_log(), options);
+  const auto door = server::FrontDoor::open(*backend.once, stage.server_log(), options);
   if (!door) {
     return door.error();
   }

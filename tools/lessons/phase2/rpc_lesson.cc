@@ -63,7 +63,7 @@ class RpcLesson {
   Signal may_unlock_;
   Signal may_continue_;
 
-  sockets::Backend backend_;
+  Backend backend_;
   rpc::LockLog locks_;
   rpc::AccessLog access_;
   rpc::Dispatcher dispatcher_;

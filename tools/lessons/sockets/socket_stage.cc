@@ -54,7 +54,7 @@ class SocketStage::Client final : public client::EventSink, public client::Trans
   }
 
   client::CallResult call(const Command& command, Duration timeout) override {
-    const sim::HistoryTime called = host::run_now();
+    const checker::HistoryTime called = host::run_now();
     client::CallResult result = transport_->call(command, timeout);
     const bool is_answered = result.outcome == client::Outcome::answered;
     run_.history.push_back({.client = number_,

@@ -110,8 +110,8 @@ class Opener {
   void on_ready(std::size_t index) {
     Slot& slot = slots_[index];
     if (!slot.asked) {
-      if (const int error = sockets::connection_error(slot.socket); error != 0) {
-        fail(index, "cannot connect: " + sockets::reason_of(error));
+      if (const int error = client::connection_error(slot.socket); error != 0) {
+        fail(index, "cannot connect: " + client::reason_of(error));
         return;
       }
       // A new connection accepts such a short request completely.

@@ -35,7 +35,7 @@ Probed probe_address(const host::SocketAddress& address, Transport transport) {
   if (poll(&answer, 1, answer_milliseconds_max) <= 0) {
     return Probed::silent;
   }
-  return sockets::connection_error(probe) == 0 ? Probed::served : Probed::refused;
+  return client::connection_error(probe) == 0 ? Probed::served : Probed::refused;
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ Result<Descriptor> connect_socket(const host::SocketAddress& address, Transport 
   const auto failure = [&address](const Error& error) {
     return Error{"cannot connect to " + host::to_text(address) + ": " + error.message, error.code};
   };
-  auto socket = sockets::begin_connect(address, socket_type_of(transport));
+  auto socket = client::begin_connect(address, socket_type_of(transport));
   if (!socket) {
     return failure(socket.error());
   }
@@ -53,8 +53,8 @@ Result<Descriptor> connect_socket(const host::SocketAddress& address, Transport 
     // One poll(), so that Ctrl-C ends the wait.
     pollfd made{.fd = socket->number(), .events = POLLOUT, .revents = 0};
     const bool has_ended = poll(&made, 1, connect_timeout_ms) > 0;
-    if (const int error = has_ended ? sockets::connection_error(*socket) : ETIMEDOUT; error != 0) {
-      return failure(sockets::socket_error(error));
+    if (const int error = has_ended ? client::connection_error(*socket) : ETIMEDOUT; error != 0) {
+      return failure(client::socket_error(error));
     }
   }
   return socket;
@@ -108,7 +108,7 @@ int wait_for_events(const Descriptor& epoll, std::span<epoll_event> events,
 }
 
 std::string errno_text(const std::string& what) {
-  return what + ": " + sockets::reason_of(errno);
+  return what + ": " + client::reason_of(errno);
 }
 
 }  // namespace kv::load

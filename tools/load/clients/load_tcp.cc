@@ -309,8 +309,8 @@ void TcpLoad::reconnect(ClientIndex index, Moment now) {
 void TcpLoad::on_connected(ClientIndex index) {
   Client& client = clients_[index];
   Result<bool> greeted = true;
-  if (const int error = sockets::connection_error(client.socket); error != 0) {
-    greeted = sockets::socket_error(error);
+  if (const int error = client::connection_error(client.socket); error != 0) {
+    greeted = client::socket_error(error);
   } else if (client.channel) {
     greeted = client.channel->greet();
   }

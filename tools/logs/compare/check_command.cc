@@ -41,7 +41,7 @@ Result<> read_one(const std::string& path, logs::Group& group) {
   return {};
 }
 
-std::string summary(const sim::CheckResult& result) {
+std::string summary(const checker::CheckResult& result) {
   return std::to_string(result.operations) +
          (result.operations == 1 ? " operation on " : " operations on ") +
          std::to_string(result.keys) + (result.keys == 1 ? " key" : " keys");
@@ -64,7 +64,7 @@ std::string verdict_text(const logs::Group& group) {
     case logs::Verdict::cannot_tell:
       break;
   }
-  if (judgement.result.verdict == sim::Verdict::cannot_tell) {
+  if (judgement.result.verdict == checker::Verdict::cannot_tell) {
     return "cannot tell: " + summary(judgement.result) + "; " + judgement.why +
            (judgement.result.lacks_steps ? "; a higher --steps allows a longer search\n" : "\n");
   }
@@ -74,7 +74,7 @@ std::string verdict_text(const logs::Group& group) {
 
 }  // namespace
 
-CheckReport check_files(const std::vector<std::string>& files, const sim::CheckLimits& limits) {
+CheckReport check_files(const std::vector<std::string>& files, const checker::CheckLimits& limits) {
   CheckReport report{.exit_code = exit_cannot_tell, .output = {}, .error = {}};
   logs::Group group{"all", {}, std::numeric_limits<std::size_t>::max()};
   for (const std::string& path : files) {
@@ -105,7 +105,7 @@ CheckReport check_files(const std::vector<std::string>& files, const sim::CheckL
 }
 
 int check_command(int argc, const char* const* argv) {
-  sim::CheckLimits limits;
+  checker::CheckLimits limits;
   std::string first;
   std::vector<std::string> files;
   host::Flags flags{"quintet check",

@@ -18,7 +18,7 @@ struct CheckReport {
 };
 
 /// Checks all `files` as one history, so their times must come from the same clock.
-CheckReport check_files(const std::vector<std::string>& files, const sim::CheckLimits& limits);
+CheckReport check_files(const std::vector<std::string>& files, const checker::CheckLimits& limits);
 
 /// Runs check_files(), and prints its report to standard output and standard error. A wrong flag
 /// also gives exit code 2.

@@ -237,7 +237,7 @@ void ClientJoin::check_foreign_write(Micros at, Servers& servers, std::uint32_t 
     return;
   }
   ForeignWrite write{.verb = verb,
-                     .key = sim::is_about_one_key(verb) ? text_in(fields, "key") : ""};
+                     .key = checker::is_about_one_key(verb) ? text_in(fields, "key") : ""};
   const auto touches = [&write](const auto& keys) {
     return write.key.empty() || keys.contains(hash_of(write.key));
   };

@@ -81,12 +81,12 @@ bool is_unfinished_json(std::string_view text) {
 }
 
 /// Returns the operation of a history's line that is cut off, if the line still has its answer.
-std::optional<sim::Operation> answer_in_cut_line(std::string_view text) {
+std::optional<checker::Operation> answer_in_cut_line(std::string_view text) {
   const std::string whole{text};
   for (const std::string& closed :
        {whole + "}", whole + "\"}", whole.substr(0, whole.rfind(',')) + "}"}) {
-    if (sim::Operation operation;
-        sim::read_operation(closed, operation) && !sim::is_unknown(operation)) {
+    if (checker::Operation operation;
+        checker::read_operation(closed, operation) && !checker::is_unknown(operation)) {
       return operation;
     }
   }
@@ -127,7 +127,7 @@ Result<> Group::read(const std::string& path) {
   return read;
 }
 
-void Group::finish(const sim::CheckLimits& limits) {
+void Group::finish(const checker::CheckLimits& limits) {
   end_reading();
   for (const auto& [why, of_a_history] : missed_) {
     // An unreadable file may hold the operation that proves a violation. An unreadable history
@@ -160,7 +160,7 @@ void Group::end_reading() {
   end_doubts();
   // Add the requests that have no answer in any file, as operations with an unknown outcome.
   const auto lone_end = client_log_.finish([&](const std::string& op, ClientOperation& open) {
-    const sim::Operation& operation = open.operation;
+    const checker::Operation& operation = open.operation;
     const Micros call = micros_of(operation.call);
     add_clients({.verb = operation.verb, .call = call, .end = std::nullopt}, open.source, operation,
                 op, open.known);
@@ -273,8 +273,8 @@ void Group::odd_line(std::string_view text) {
                    .hides = true});
     file_.is_log = true;
   } else if (!file_.is_log && !file_.first_odd) {
-    sim::Operation none;
-    const Result<> read = sim::read_operation(text, none);
+    checker::Operation none;
+    const Result<> read = checker::read_operation(text, none);
     file_.first_odd = file_and_line() + ": " + (read ? "" : read.error().message);
   }
 }
@@ -365,7 +365,7 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
       break;
   }
   ClientOperation& ended = client_log_.ended();
-  const sim::Operation& operation = ended.operation;
+  const checker::Operation& operation = ended.operation;
   check_truncated_value(operation.key, fields);
   // If the wall clock jumped during the operation, the request's timestamp is misleading. The
   // duration that the client measured is still right, so use it to limit the request's time.
@@ -396,7 +396,7 @@ void Group::check_truncated_value(const std::string& key, std::string_view field
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
   widen_to_clock_grain(logged.operation);
-  if (!sim::is_about_one_key(logged.operation.verb)) {
+  if (!checker::is_about_one_key(logged.operation.verb)) {
     return logged_.pass_over(logged.operation, logged.line);
   }
   logged.operation.key = key_in_store(std::move(logged.operation.key), store_of(op));
@@ -503,14 +503,14 @@ std::uint64_t Group::hidden_aborts() const {
 // --- histories -----------------------------------------------------------------------------------
 
 void Group::history_line(std::string_view text) {
-  if (const Result<> read = sim::read_operation(text, operation_); !read) {
+  if (const Result<> read = checker::read_operation(text, operation_); !read) {
     ++not_understood_;
     if (!tally_.unfinished || !is_unfinished_json(text)) {
       return histories_.doubt(
           {.why = file_and_line() + ": " + read.error().message, .hides = true});
     }
     // If the line's answer looks wrong, the doubt turns the verdict into "cannot tell".
-    std::optional<sim::Operation> answer = answer_in_cut_line(text);
+    std::optional<checker::Operation> answer = answer_in_cut_line(text);
     if (answer) {
       const std::uint32_t store = store_at(micros_of(answer->call) + wall_ns_ / 1000);
       answer->key = key_in_store(std::move(answer->key), store);
@@ -542,7 +542,7 @@ void Group::history_line(std::string_view text) {
                     .status = operation_.result,
                     .call = micros_of(operation_.call + wall),
                     .node = judged_node_in(text)};
-  if (operation_.returned != sim::never_returned) {
+  if (operation_.returned != checker::never_returned) {
     finished.end = micros_of(operation_.returned + wall);
     finished.latency_ns =
         static_cast<std::uint64_t>((operation_.returned - operation_.call).count());
@@ -551,7 +551,7 @@ void Group::history_line(std::string_view text) {
 }
 
 void Group::add_clients(const Finished& finished, std::size_t source,
-                        const sim::Operation& operation, std::string_view id, bool has_value) {
+                        const checker::Operation& operation, std::string_view id, bool has_value) {
   clients_.add(finished, source);
   outcomes_.add_clients(id, finished, operation, has_value);
   slow_.add(finished, id, operation);

@@ -67,7 +67,7 @@ class Group {
   /// Reads all of files(), and calls end_reading(). Stops at the first file that can't be read.
   Result<> read_files();
   /// Calls end_reading(), judges the operations, and frees them. Call this after the last file.
-  void finish(const sim::CheckLimits& limits = {});
+  void finish(const checker::CheckLimits& limits = {});
 
   const std::string& name() const { return share_.name; }
   const std::string& folder() const { return share_.folder; }
@@ -124,7 +124,7 @@ class Group {
     std::optional<std::string> first_odd;  // the error about the first line in an unknown format
     /// Set once the file turns out to be in a Jepsen format. The reader then gets all further
     /// lines.
-    std::optional<sim::JepsenReader> jepsen;
+    std::optional<checker::JepsenReader> jepsen;
   };
 
   void line(std::string_view text);
@@ -142,10 +142,10 @@ class Group {
   bool begins_jepsen(std::string_view text);
   void jepsen_line(std::string_view text);
   void end_jepsen();
-  void add_jepsen(sim::Operation operation, std::uint64_t line);
+  void add_jepsen(checker::Operation operation, std::uint64_t line);
   void history_line(std::string_view text);
-  void add_clients(const Finished& finished, std::size_t source, const sim::Operation& operation,
-                   std::string_view id, bool has_value = true);
+  void add_clients(const Finished& finished, std::size_t source,
+                   const checker::Operation& operation, std::string_view id, bool has_value = true);
   void hold_logged(ClientOperation& logged, std::string_view op);
   std::string file_and_line() const;
   std::uint32_t store_of(std::string_view op) const;
@@ -180,7 +180,7 @@ class Group {
   ClientLog client_log_;
   Micros set_back_ = 0;       // the largest backward jump of the clock that client_log_ has found
   std::int64_t wall_ns_ = 0;  // the wall-clock time at which the current history's clock is 0
-  sim::Operation operation_;  // the operation of the current line
+  checker::Operation operation_;  // the operation of the current line
 
   JudgedHistory histories_;
   JudgedHistory logged_;

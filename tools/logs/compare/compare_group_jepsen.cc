@@ -19,16 +19,16 @@ std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
 }
 
 /// Whether a line that has no line end still holds a whole map, or a read's whole answer.
-bool has_whole_event(std::string_view text, sim::JepsenReader::Form form) {
-  if (form == sim::JepsenReader::Form::maps) {
+bool has_whole_event(std::string_view text, checker::JepsenReader::Form form) {
+  if (form == checker::JepsenReader::Form::maps) {
     return text.find('}') != text.npos;
   }
   text.remove_prefix(std::min(text.find(":ok"), text.size()));
-  if (!sim::read_edn(text)) {
+  if (!checker::read_edn(text)) {
     return false;
   }
-  const Result<sim::Edn> function = sim::read_edn(text);
-  return function && (function->is(":read") || function->is(":get")) && sim::read_edn(text);
+  const Result<checker::Edn> function = checker::read_edn(text);
+  return function && (function->is(":read") || function->is(":get")) && checker::read_edn(text);
 }
 
 }  // namespace
@@ -38,12 +38,12 @@ bool has_whole_event(std::string_view text, sim::JepsenReader::Form form) {
 /// Jepsen line.
 bool Group::begins_jepsen(std::string_view text) {
   const auto form =
-      file_.is_log || file_.is_history ? std::nullopt : sim::JepsenReader::form_of(text);
+      file_.is_log || file_.is_history ? std::nullopt : checker::JepsenReader::form_of(text);
   if (!form || time_.read(from_time(text))) {
     return false;
   }
   file_.jepsen.emplace(*form, std::bind_front(&Group::add_jepsen, this));
-  if (form == sim::JepsenReader::Form::log) {
+  if (form == checker::JepsenReader::Form::log) {
     // The earlier lines were other output, such as a build tool's, so they are not errors.
     file_.first_odd.clear();
   }
@@ -79,10 +79,10 @@ void Group::end_jepsen() {
   file_.jepsen.reset();
 }
 
-void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
+void Group::add_jepsen(checker::Operation operation, std::uint64_t line) {
   operation.key = key_in_jepsen_file(std::move(operation.key), jepsen_files_);
   if (tally_.unfinished && line == tally_.lines &&
-      file_.jepsen->form() != sim::JepsenReader::Form::maps) {
+      file_.jepsen->form() != checker::JepsenReader::Form::maps) {
     const std::string why = file_and_line() + " may be cut off before its end, because no " +
                             "newline follows it. If the line is complete, add a newline";
     if (operation.verb == Verb::get) {

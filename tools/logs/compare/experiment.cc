@@ -116,7 +116,7 @@ std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcom
 Experiment experiment_in(const Group& run) {
   std::vector<Outcome> operations = run.outcomes().all();
   std::erase_if(operations, [](const Outcome& each) {
-    return !sim::is_about_one_key(each.verb) || each.status == Status::bad_request;
+    return !checker::is_about_one_key(each.verb) || each.status == Status::bad_request;
   });
   // Sort writes by their begin and reads by their end: a read may see any write that began before
   // its answer.

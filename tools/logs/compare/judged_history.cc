@@ -14,14 +14,14 @@ namespace {
 
 /// The earliest answers about a key, which show whether it had a value before its first write.
 struct Earliest {
-  sim::HistoryTime write = sim::never_returned;  // when the first write was requested
+  checker::HistoryTime write = checker::never_returned;  // when the first write was requested
   // When the first answer arrived that shows that the key had a value.
-  sim::HistoryTime had_value = sim::never_returned;
-  const sim::Operation* reader = nullptr;  // the first operation that shows the value itself
-  sim::HistoryTime reader_returned = sim::never_returned;
+  checker::HistoryTime had_value = checker::never_returned;
+  const checker::Operation* reader = nullptr;  // the first operation that shows the value itself
+  checker::HistoryTime reader_returned = checker::never_returned;
 };
 
-void update_earliest(Earliest& earliest, const sim::Operation& operation) {
+void update_earliest(Earliest& earliest, const checker::Operation& operation) {
   const bool swaps = operation.verb == Verb::compare_and_set;
   const bool is_ok = operation.result == Status::ok;
   if (operation.verb == Verb::put || swaps) {
@@ -44,11 +44,11 @@ void JudgedHistory::begin_file(const std::string& path, std::uint64_t lines_befo
   files_.push_back({path == "/dev/stdin" ? "standard input" : path, lines_before});
 }
 
-void JudgedHistory::add(const sim::Operation& operation, std::uint64_t line,
+void JudgedHistory::add(const checker::Operation& operation, std::uint64_t line,
                         std::string_view client) {
   while (held_.size() >= held_max_) {
     one_key_in_ *= 2;
-    drop_if([this](const sim::Operation& held) { return !is_judged(held); });
+    drop_if([this](const checker::Operation& held) { return !is_judged(held); });
   }
   if (is_judged(operation)) {
     held_.push_back(operation);
@@ -59,20 +59,20 @@ void JudgedHistory::add(const sim::Operation& operation, std::uint64_t line,
   }
 }
 
-void JudgedHistory::pass_over(const sim::Operation& operation, std::uint64_t line) {
+void JudgedHistory::pass_over(const checker::Operation& operation, std::uint64_t line) {
   if (!changes_something(operation.verb) ||
       (operation.result != Status::ok && operation.result != Status::unknown) ||
       operation.call >= doubtful_from_) {
     return;
   }
-  const sim::Citation citation = cite(operation, line);
+  const checker::Citation citation = cite(operation, line);
   doubtful_from_ = operation.call;
   why_doubtful_from_ = std::string{citation.file} + ": line " + std::to_string(citation.line) +
                        ": this " + std::string{name_of(operation.verb)} +
                        " may have written any key. Only operations on one register can be checked";
 }
 
-void JudgedHistory::drop_if(const std::function<bool(const sim::Operation&)>& is_dropped) {
+void JudgedHistory::drop_if(const std::function<bool(const checker::Operation&)>& is_dropped) {
   std::size_t kept = 0;
   for (std::size_t i = 0; i < held_.size(); ++i) {
     if (!is_dropped(held_[i])) {
@@ -83,8 +83,9 @@ void JudgedHistory::drop_if(const std::function<bool(const sim::Operation&)>& is
   std::erase_if(held_, is_dropped);
 }
 
-sim::Citation JudgedHistory::cite(const sim::Operation& operation, std::uint64_t line) const {
-  sim::Citation citation{.call = operation.call, .returned = operation.returned};
+checker::Citation JudgedHistory::cite(const checker::Operation& operation,
+                                      std::uint64_t line) const {
+  checker::Citation citation{.call = operation.call, .returned = operation.returned};
   const auto next = std::ranges::lower_bound(files_, line, {}, &File::lines_before);
   if (next == files_.begin()) {
     return citation;
@@ -105,7 +106,7 @@ sim::Citation JudgedHistory::cite(const sim::Operation& operation, std::uint64_t
   return citation;
 }
 
-bool JudgedHistory::is_judged(const sim::Operation& operation) const {
+bool JudgedHistory::is_judged(const checker::Operation& operation) const {
   return one_key_in_ == 1 || std::hash<std::string_view>{}(operation.key) % one_key_in_ == 0;
 }
 
@@ -131,7 +132,7 @@ void JudgedHistory::check_cuts() {
     const auto longer = [&cut](const std::string& value) {
       return value.size() > cut.text.size() && value.starts_with(cut.text);
     };
-    const bool was_cut = std::ranges::any_of(held_, [&](const sim::Operation& each) {
+    const bool was_cut = std::ranges::any_of(held_, [&](const checker::Operation& each) {
       return each.key == cut.key && (longer(each.value) || longer(each.expected));
     });
     if (was_cut) {
@@ -145,21 +146,22 @@ void JudgedHistory::check_cuts() {
 /// made-up put of that value. Returns one such key, if there is any.
 std::optional<std::string> JudgedHistory::assume_values_from_before() {
   std::unordered_map<std::string_view, Earliest> keys;
-  for (const sim::Operation& operation : held_) {
+  for (const checker::Operation& operation : held_) {
     update_earliest(keys[operation.key], operation);
   }
-  const sim::HistoryTime begin =
-      held_.empty() ? sim::HistoryTime{} : std::ranges::min(held_, {}, &sim::Operation::call).call;
-  std::vector<sim::Operation> before;
+  const checker::HistoryTime begin =
+      held_.empty() ? checker::HistoryTime{}
+                    : std::ranges::min(held_, {}, &checker::Operation::call).call;
+  std::vector<checker::Operation> before;
   for (const auto& [key, earliest] : keys) {
     if (earliest.had_value >= earliest.write) {
       continue;
     }
-    sim::Operation put{.verb = Verb::put, .key = std::string{key}, .result = Status::ok};
+    checker::Operation put{.verb = Verb::put, .key = std::string{key}, .result = Status::ok};
     put.call = put.returned = begin - std::chrono::microseconds{1};
     put.value = "(a value from before)";
     if (earliest.reader != nullptr && earliest.reader_returned < earliest.write) {
-      const sim::Operation& reader = *earliest.reader;
+      const checker::Operation& reader = *earliest.reader;
       put.value = reader.verb == Verb::get ? reader.value : reader.expected;
     }
     before.push_back(std::move(put));
@@ -171,13 +173,13 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
 
 /// Cuts the history off at the time `end`. Later operations are dropped, and a write that was still
 /// running gets an unknown outcome.
-void JudgedHistory::end_at(sim::HistoryTime end) {
-  drop_if([end](const sim::Operation& operation) {
+void JudgedHistory::end_at(checker::HistoryTime end) {
+  drop_if([end](const checker::Operation& operation) {
     return (operation.verb == Verb::get ? operation.returned : operation.call) >= end;
   });
-  for (sim::Operation& operation : held_) {
+  for (checker::Operation& operation : held_) {
     if (operation.returned >= end) {
-      operation.returned = sim::never_returned;
+      operation.returned = checker::never_returned;
       operation.result = Status::unknown;
     }
   }
@@ -188,10 +190,10 @@ void JudgedHistory::end_at(sim::HistoryTime end) {
 /// one.
 std::optional<std::string> JudgedHistory::leave_out_doubtful() {
   std::optional<std::string> why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
-  if (doubtful_from_ != sim::never_returned) {
+  if (doubtful_from_ != checker::never_returned) {
     end_at(doubtful_from_);
   }
-  drop_if([this](const sim::Operation& operation) {
+  drop_if([this](const checker::Operation& operation) {
     return doubts_all_ || doubtful_keys_.contains(operation.key);
   });
   const auto older = before_ == Before::unknown ? assume_values_from_before() : std::nullopt;
@@ -206,20 +208,20 @@ std::optional<std::string> JudgedHistory::leave_out_doubtful() {
 /// explanation of one such answer, preferably an answer in `counterexample` (the operations that
 /// failed the check). Returns nothing if no answer was discarded.
 std::optional<std::string> JudgedHistory::leave_out_explained(
-    const std::vector<sim::Operation>& counterexample) {
+    const std::vector<checker::Operation>& counterexample) {
   std::optional<std::string> why;
   if (foreign_writes_.empty()) {
     return why;
   }
   const std::vector<const ForeignWrite*> explanations = explanations_of(held_, foreign_writes_);
   for (std::size_t i = 0; i < held_.size(); ++i) {
-    sim::Operation& operation = held_[i];
+    checker::Operation& operation = held_[i];
     if (explanations[i] == nullptr) {
       continue;
     }
-    if (!why ||
-        (operation.key == counterexample.front().key &&
-         std::ranges::binary_search(counterexample, operation.call, {}, &sim::Operation::call))) {
+    if (!why || (operation.key == counterexample.front().key &&
+                 std::ranges::binary_search(counterexample, operation.call, {},
+                                            &checker::Operation::call))) {
       why = excuse_text(*explanations[i], operation.key);
     }
     const bool has_written = operation.verb != Verb::get && operation.result == Status::ok;
@@ -228,35 +230,35 @@ std::optional<std::string> JudgedHistory::leave_out_explained(
   return why;
 }
 
-Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
+Judgement JudgedHistory::judge(const checker::CheckLimits& limits) {
   check_cuts();
   Judgement judgement{.verdict = Verdict::cannot_tell,
                       .one_key_in = one_key_in_,
-                      .result = sim::check_history(held_, limits)};
-  const bool answered = !std::ranges::all_of(held_, sim::is_unknown);
+                      .result = checker::check_history(held_, limits)};
+  const bool answered = !std::ranges::all_of(held_, checker::is_unknown);
   std::optional<std::string> excuse;
-  if (judgement.result.verdict == sim::Verdict::not_linearizable) {
+  if (judgement.result.verdict == checker::Verdict::not_linearizable) {
     const auto foreign = leave_out_explained(judgement.result.counterexample);
     const auto doubtful = leave_out_doubtful();
     excuse = foreign ? foreign : doubtful;
-    judgement.result = excuse ? sim::check_history(held_, limits) : judgement.result;
+    judgement.result = excuse ? checker::check_history(held_, limits) : judgement.result;
   }
-  const sim::CheckResult& result = judgement.result;
-  if (result.verdict == sim::Verdict::not_linearizable) {
+  const checker::CheckResult& result = judgement.result;
+  if (result.verdict == checker::Verdict::not_linearizable) {
     judgement.verdict = Verdict::no;
-    sim::Proof proof = sim::prove(
+    checker::Proof proof = checker::prove(
         held_, result.counterexample,
         [this](std::size_t index) { return cite(held_[index], lines_[index]); },
-        before_ == Before::unknown ? sim::ProofTimes::from_first_call
-                                   : sim::ProofTimes::as_written);
+        before_ == Before::unknown ? checker::ProofTimes::from_first_call
+                                   : checker::ProofTimes::as_written);
     judgement.why = std::move(proof.text);
     judgement.wrong = proof.wrong;
     judgement.result.counterexample = std::move(proof.operations);
-  } else if (result.verdict == sim::Verdict::cannot_tell) {
+  } else if (result.verdict == checker::Verdict::cannot_tell) {
     judgement.why = result.why;
   } else if (excuse || !hidden_.empty()) {
     judgement.why = excuse.value_or(hidden_);
-    if (excuse && doubtful_from_ != sim::never_returned) {
+    if (excuse && doubtful_from_ != checker::never_returned) {
       doubt({.why = *why_doubtful_from_});
     }
   } else if (held_.empty() && one_key_in_ > 1) {

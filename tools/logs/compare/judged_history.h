@@ -31,7 +31,7 @@ struct Judgement {
   std::uint64_t one_key_in = 1;
   /// The checker's result for the judged keys. `result.counterexample` holds the operations of the
   /// proof.
-  sim::CheckResult result;
+  checker::CheckResult result;
   std::size_t wrong = 0;  // for `no`: the index of the wrong answer in `result.counterexample`
   Micros clock_offset =
       0;  // add this to the times in `result.counterexample` to get the times of the logs
@@ -61,11 +61,11 @@ class JudgedHistory {
   void begin_file(const std::string& path, std::uint64_t lines_before);
   /// Adds an operation. `line` is the line number of its answer, or of its request if it has no
   /// answer. `client` is the client's name, if the operation comes from a log.
-  void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
+  void add(const checker::Operation& operation, std::uint64_t line, std::string_view client = {});
   /// Call this instead of add() for an operation that is not about a single key, such as a batch.
   /// Such an operation may have changed any key. So unless it certainly wrote nothing, no answer
   /// after its request counts as a violation.
-  void pass_over(const sim::Operation& operation, std::uint64_t line);
+  void pass_over(const checker::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
   /// Registers a write that is missing from the history. Answers that this write can explain do not
   /// count as violations. The write's times must come from the same clock as the operations' times.
@@ -79,7 +79,7 @@ class JudgedHistory {
   const std::vector<std::string>& doubts() const { return doubts_; }
 
   /// Returns the verdict, and frees the operations. Call this once, at the end.
-  Judgement judge(const sim::CheckLimits& limits);
+  Judgement judge(const checker::CheckLimits& limits);
 
  private:
   struct Cut {
@@ -93,18 +93,19 @@ class JudgedHistory {
   };
   static constexpr std::size_t doubts_max = 20;  // how many reasons for doubt are kept
 
-  bool is_judged(const sim::Operation& operation) const;
-  void drop_if(const std::function<bool(const sim::Operation&)>& is_dropped);
-  sim::Citation cite(const sim::Operation& operation, std::uint64_t line) const;
+  bool is_judged(const checker::Operation& operation) const;
+  void drop_if(const std::function<bool(const checker::Operation&)>& is_dropped);
+  checker::Citation cite(const checker::Operation& operation, std::uint64_t line) const;
   void check_cuts();
   std::optional<std::string> assume_values_from_before();
-  void end_at(sim::HistoryTime end);
+  void end_at(checker::HistoryTime end);
   std::optional<std::string> leave_out_doubtful();
-  std::optional<std::string> leave_out_explained(const std::vector<sim::Operation>& counterexample);
+  std::optional<std::string> leave_out_explained(
+      const std::vector<checker::Operation>& counterexample);
 
   Before before_;
   std::size_t held_max_;
-  std::vector<sim::Operation> held_;
+  std::vector<checker::Operation> held_;
   /// The line number of each operation in held_, or 0 for a put that assume_values_from_before()
   /// added.
   std::vector<std::uint64_t> lines_;
@@ -120,7 +121,7 @@ class JudgedHistory {
   std::vector<ForeignWrite> foreign_writes_;
   // Answers from this time on can't be judged, because an operation such as a batch may have
   // changed any key (see pass_over()). The string holds that reason, worded for the user.
-  sim::HistoryTime doubtful_from_ = sim::never_returned;
+  checker::HistoryTime doubtful_from_ = checker::never_returned;
   std::optional<std::string> why_doubtful_from_;
 };
 

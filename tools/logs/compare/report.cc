@@ -189,12 +189,12 @@ json::object lesson_json(const ReportedRun& run) {
 }
 
 /// Returns a label such as "cas k a b → conflict".
-std::string bar_label(sim::Operation operation) {
+std::string bar_label(checker::Operation operation) {
   for (std::string* const text : {&operation.key, &operation.expected, &operation.value}) {
     const bool is_long = text->size() > bar_value_bytes_max;
     *text = std::string{cut_utf8(*text, bar_value_bytes_max)} + (is_long ? "…" : "");
   }
-  return sim::question_text(operation) + " → " + sim::outcome_text(operation);
+  return checker::question_text(operation) + " → " + checker::outcome_text(operation);
 }
 
 /// Returns the chart data for a linearizability violation: the operations that prove it, and the
@@ -202,24 +202,25 @@ std::string bar_label(sim::Operation operation) {
 /// run has no violation.
 json::value proof_bars_json(const ReportedRun& run) {
   const Judgement& judgement = run.row.linearizable;
-  const std::vector<sim::Operation>& proof = judgement.result.counterexample;
+  const std::vector<checker::Operation>& proof = judgement.result.counterexample;
   if (judgement.verdict != Verdict::no || proof.empty()) {
     return nullptr;
   }
   const Interval span = run.group->load_span();
-  const auto since_start = [&](sim::HistoryTime time) {
+  const auto since_start = [&](checker::HistoryTime time) {
     return time.time_since_epoch() + std::chrono::microseconds{judgement.clock_offset - span.begin};
   };
-  const auto in_ms = [&](sim::HistoryTime time) {
+  const auto in_ms = [&](checker::HistoryTime time) {
     return std::chrono::duration<double, std::milli>{since_start(time)}.count();
   };
   json::array operations;
-  for (const sim::Operation& each : proof) {
-    operations.push_back(json::object{
-        {"call_ms", in_ms(each.call)},
-        {"return_ms", sim::is_unknown(each) ? json::value() : json::value(in_ms(each.returned))},
-        {"label", bar_label(each)},
-        {"wrong", &each == &proof[judgement.wrong]}});
+  for (const checker::Operation& each : proof) {
+    operations.push_back(
+        json::object{{"call_ms", in_ms(each.call)},
+                     {"return_ms", checker::is_unknown(each) ? json::value()
+                                                             : json::value(in_ms(each.returned))},
+                     {"label", bar_label(each)},
+                     {"wrong", &each == &proof[judgement.wrong]}});
   }
   std::vector<Trouble> faults = run.group->log().timeline().faults();
   std::erase_if(faults, [&](const Trouble& fault) {

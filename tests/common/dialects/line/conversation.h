@@ -16,10 +16,10 @@ namespace kv::sockets {
 
 /// Owns a session like a connection does. The reply to a request is its key, so every answer shows
 /// to which request it belongs.
-struct Conversation final : LineOwner {
+struct Conversation final : dialects::LineOwner {
   static constexpr std::size_t bytes_wanted = 100'000;
-  LineConversation session{bytes_wanted};
-  LineConversation::Scratch scratch;
+  dialects::LineConversation session{bytes_wanted};
+  dialects::LineConversation::Scratch scratch;
   Bytes out;
   std::vector<std::uint64_t> submitted;
   std::vector<std::size_t> malformed_bytes;
@@ -31,10 +31,10 @@ struct Conversation final : LineOwner {
   bool answers_again_at_once = false;
   Store store;
   bool has_store = false;
-  LookAhead::Shortcut way;       // closed
-  std::vector<std::string> ran;  // how many gets and puts took it together
+  dialects::LookAhead::Shortcut way;  // closed
+  std::vector<std::string> ran;       // how many gets and puts took it together
 
-  LineConversation::State feed(ByteView bytes) {
+  dialects::LineConversation::State feed(ByteView bytes) {
     return session.feed(bytes, Instant{}, scratch, out, *this);
   }
 
@@ -49,8 +49,8 @@ struct Conversation final : LineOwner {
     way = {.open = true, .requests_more = requests_more, .answer_bytes = answer_bytes};
   }
   Store* near_store() override { return has_store ? &store : nullptr; }
-  LookAhead::Shortcut shortcut() override { return way; }
-  void served(const LookAhead::Served& served) override {
+  dialects::LookAhead::Shortcut shortcut() override { return way; }
+  void served(const dialects::LookAhead::Served& served) override {
     ran.push_back(std::to_string(served.gets) + "+" + std::to_string(served.puts));
   }
   bool may_continue() override {
@@ -70,9 +70,10 @@ struct Conversation final : LineOwner {
   void resubmit_deferred(std::size_t bytes) {
     session.queue().resubmit_deferred(bytes, [this](auto&&... get) { submit_again(get...); });
   }
-  void submit_again(std::uint64_t number, const Command& command, AnswerQueue::Position position) {
+  void submit_again(std::uint64_t number, const Command& command,
+                    dialects::AnswerQueue::Position position) {
     again.push_back(std::to_string(number) + " " + command.key);
-    fronts += position == AnswerQueue::Position::front ? 1U : 0U;
+    fronts += position == dialects::AnswerQueue::Position::front ? 1U : 0U;
     if (answers_again_at_once) {
       answer(number);
     }

@@ -15,7 +15,8 @@ BOOST_AUTO_TEST_SUITE(sockets_line_conversation)
 
 BOOST_AUTO_TEST_CASE(requests_of_one_read_are_answered_in_their_order) {
   Conversation talk;
-  BOOST_TEST((talk.feed("GET a\nPUT b 1\r\n@c.7 GET d\n") == LineConversation::State::need_input));
+  BOOST_TEST((talk.feed("GET a\nPUT b 1\r\n@c.7 GET d\n") ==
+              dialects::LineConversation::State::need_input));
   BOOST_TEST(talk.out == "VALUE a\nOK\n@c.7 VALUE d\n");
   BOOST_TEST((talk.submitted == std::vector<std::uint64_t>{1, 2, 3}));
 }
@@ -36,7 +37,8 @@ BOOST_AUTO_TEST_CASE(where_the_shortcut_is_closed_every_request_is_submitted) {
   Conversation talk;
   talk.has_store = true;  // whose memory is fetched; nothing else
   talk.store.put("a", "the store's");
-  BOOST_TEST((talk.feed("GET a\nPUT b 1\nGET c\n") == LineConversation::State::need_input));
+  BOOST_TEST(
+      (talk.feed("GET a\nPUT b 1\nGET c\n") == dialects::LineConversation::State::need_input));
   BOOST_TEST(talk.out == "VALUE a\nOK\nVALUE c\n");
   BOOST_TEST(talk.ran.empty());
   BOOST_TEST(talk.store.size() == 1U);
@@ -46,10 +48,11 @@ BOOST_AUTO_TEST_CASE(the_shortcut_ends_where_a_turn_does) {
   Conversation talk;
   talk.open_shortcut(/*requests_more=*/2);
   talk.may_read = 1;  // and the two more
-  BOOST_TEST((talk.feed("GET a\nGET b\nGET c\nGET d\n") == LineConversation::State::paused));
+  BOOST_TEST(
+      (talk.feed("GET a\nGET b\nGET c\nGET d\n") == dialects::LineConversation::State::paused));
   BOOST_TEST(talk.take_output() == "NOT_FOUND\nNOT_FOUND\nNOT_FOUND\n");
   talk.may_read = 1;
-  BOOST_TEST((talk.feed({}) == LineConversation::State::need_input));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::need_input));
   BOOST_TEST(talk.out == "NOT_FOUND\n");
   BOOST_TEST((talk.ran == std::vector<std::string>{"3+0", "1+0"}));
 }
@@ -61,7 +64,7 @@ BOOST_AUTO_TEST_CASE(the_shortcut_ends_with_the_answer_that_there_is_no_room_beh
     const std::size_t answer_bytes = value_bytes + std::string_view{"VALUE \n"}.size();
     talk.open_shortcut(SIZE_MAX, 2 * answer_bytes);
     talk.may_read = 1;
-    BOOST_TEST((talk.feed("GET a\nGET a\nGET a\n") == LineConversation::State::paused));
+    BOOST_TEST((talk.feed("GET a\nGET a\nGET a\n") == dialects::LineConversation::State::paused));
     BOOST_TEST(talk.out.size() == 2 * answer_bytes);
   }
 }
@@ -70,11 +73,11 @@ BOOST_AUTO_TEST_CASE(nothing_takes_the_shortcut_past_a_request_that_waits) {
   Conversation talk;
   talk.open_shortcut();
   talk.answers_at_once = false;
-  BOOST_TEST((talk.feed("@c.1 PUT a 1\nGET a\n") == LineConversation::State::full));
+  BOOST_TEST((talk.feed("@c.1 PUT a 1\nGET a\n") == dialects::LineConversation::State::full));
   BOOST_TEST((talk.ran.empty() && talk.out.empty()));
   talk.store.put("a", "1");
   talk.answer(1);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::need_input));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::need_input));
   BOOST_TEST(talk.out == "@c.1 OK\nVALUE 1\n");
 }
 
@@ -173,7 +176,7 @@ BOOST_AUTO_TEST_CASE(every_order_of_late_answers_gives_the_same_bytes) {
     Conversation talk;
     std::vector<std::uint64_t> open;
     Bytes expected;
-    for (std::uint64_t number = 1; number <= AnswerQueue::in_flight_first; ++number) {
+    for (std::uint64_t number = 1; number <= dialects::AnswerQueue::in_flight_first; ++number) {
       const std::string key = "k" + std::to_string(number);
       talk.answers_at_once = random.chance(0.3);
       talk.feed("GET " + key + "\n");
@@ -209,7 +212,7 @@ BOOST_AUTO_TEST_CASE(what_was_asked_is_known_until_it_is_answered) {
   talk.answers_at_once = false;
   talk.session.feed("@c.9 PUT a 1\n", Instant{Duration{5}}, talk.scratch, talk.out, talk);
   talk.feed("GET b\n");
-  const LineConversation::Asked asked = talk.session.asked(1);
+  const dialects::LineConversation::Asked asked = talk.session.asked(1);
   BOOST_TEST(asked.command.origin.client == "c");
   BOOST_TEST(asked.command.origin.sequence == 9U);
   BOOST_TEST((asked.command.verb == Verb::put));
@@ -220,32 +223,32 @@ BOOST_AUTO_TEST_CASE(at_the_limit_of_requests_in_flight_no_more_are_read) {
   Conversation talk;
   talk.answers_at_once = false;
   Bytes requests;
-  for (std::size_t i = 0; i < AnswerQueue::in_flight_max + 10; ++i) {
+  for (std::size_t i = 0; i < dialects::AnswerQueue::in_flight_max + 10; ++i) {
     requests += "PUT a 1\n";
   }
-  BOOST_TEST((talk.feed(requests) == LineConversation::State::full));
-  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max);
+  BOOST_TEST((talk.feed(requests) == dialects::LineConversation::State::full));
+  BOOST_TEST(talk.submitted.size() == dialects::AnswerQueue::in_flight_max);
   talk.answer(1);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::full));
-  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max + 1);
-  for (std::uint64_t number = 2; number <= AnswerQueue::in_flight_max + 1; ++number) {
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::full));
+  BOOST_TEST(talk.submitted.size() == dialects::AnswerQueue::in_flight_max + 1);
+  for (std::uint64_t number = 2; number <= dialects::AnswerQueue::in_flight_max + 1; ++number) {
     talk.answer(number);
   }
-  BOOST_TEST((talk.feed({}) == LineConversation::State::need_input));
-  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max + 10);
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::need_input));
+  BOOST_TEST(talk.submitted.size() == dialects::AnswerQueue::in_flight_max + 10);
 }
 
 BOOST_AUTO_TEST_CASE(an_answer_out_of_turn_still_counts_against_the_limit) {
   Conversation talk;
   talk.answers_at_once = false;
   Bytes requests;
-  for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {
+  for (std::size_t i = 0; i < dialects::AnswerQueue::in_flight_max; ++i) {
     requests += "PUT a 1\n";
   }
   talk.feed(requests + "PUT b 1\n");
   talk.answer(2);  // it waits for the first one, so it still needs its place
-  BOOST_TEST((talk.feed({}) == LineConversation::State::full));
-  BOOST_TEST(talk.submitted.size() == AnswerQueue::in_flight_max);
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::full));
+  BOOST_TEST(talk.submitted.size() == dialects::AnswerQueue::in_flight_max);
 }
 
 BOOST_AUTO_TEST_CASE(reads_in_flight_begin_few_and_every_round_of_short_answers_doubles_them) {
@@ -255,17 +258,17 @@ BOOST_AUTO_TEST_CASE(reads_in_flight_begin_few_and_every_round_of_short_answers_
   for (std::size_t i = 0; i < 1000; ++i) {
     requests += "GET a\n";
   }
-  BOOST_TEST((talk.feed(requests) == LineConversation::State::full));
+  BOOST_TEST((talk.feed(requests) == dialects::LineConversation::State::full));
   std::uint64_t answered = 0;
-  for (std::size_t most = AnswerQueue::in_flight_first; most < AnswerQueue::in_flight_max;
-       most *= 2) {
+  for (std::size_t most = dialects::AnswerQueue::in_flight_first;
+       most < dialects::AnswerQueue::in_flight_max; most *= 2) {
     BOOST_TEST(talk.session.queue().unanswered() == most);
     while (answered < talk.submitted.size()) {
       talk.answer(++answered);
     }
-    BOOST_TEST((talk.feed({}) == LineConversation::State::full));
+    BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::full));
   }
-  BOOST_TEST(talk.session.queue().unanswered() == AnswerQueue::in_flight_max);
+  BOOST_TEST(talk.session.queue().unanswered() == dialects::AnswerQueue::in_flight_max);
 }
 
 BOOST_AUTO_TEST_CASE(a_read_that_was_deferred_is_asked_again_when_nothing_is_under_way) {
@@ -334,13 +337,13 @@ BOOST_AUTO_TEST_CASE(a_change_waits_for_a_read_that_was_deferred_and_nothing_els
   talk.answers_at_once = false;
   talk.feed("GET a\n");
   talk.session.queue().defer(1);
-  BOOST_TEST((talk.feed("GET b\nPUT a 1\n") == LineConversation::State::full));
+  BOOST_TEST((talk.feed("GET b\nPUT a 1\n") == dialects::LineConversation::State::full));
   BOOST_TEST(talk.submitted.size() == 1U);
   talk.resubmit_deferred(talk.bytes_wanted);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::full));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::full));
   talk.answer(1);
   talk.answer(2);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::need_input));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::need_input));
   talk.answer(3);
   BOOST_TEST(talk.out == "VALUE a\nVALUE b\nOK\n");
 }
@@ -371,13 +374,13 @@ BOOST_AUTO_TEST_CASE(the_longer_the_answers_the_fewer_requests_are_in_flight) {
       .status = Status::ok, .value = std::string(talk.bytes_wanted / 4, 'v'), .why = {}};
   talk.session.answer(1, long_reply, talk.out);
   Bytes requests;
-  for (std::size_t i = 0; i < AnswerQueue::in_flight_max; ++i) {
+  for (std::size_t i = 0; i < dialects::AnswerQueue::in_flight_max; ++i) {
     requests += "GET b\n";
   }
-  BOOST_TEST((talk.feed(requests) == LineConversation::State::full));
+  BOOST_TEST((talk.feed(requests) == dialects::LineConversation::State::full));
   BOOST_TEST(talk.session.queue().unanswered() == 4U);
-  for (std::uint64_t number = 2; talk.session.queue().unanswered() < AnswerQueue::in_flight_max;
-       ++number) {
+  for (std::uint64_t number = 2;
+       talk.session.queue().unanswered() < dialects::AnswerQueue::in_flight_max; ++number) {
     BOOST_REQUIRE(number < 2000);  // short answers soon raise it again
     talk.answer(number);
     talk.feed(talk.session.held_bytes() > 0U ? ByteView{} : ByteView{requests});
@@ -387,25 +390,25 @@ BOOST_AUTO_TEST_CASE(the_longer_the_answers_the_fewer_requests_are_in_flight) {
 BOOST_AUTO_TEST_CASE(an_owner_that_pauses_loses_nothing) {
   Conversation talk;
   talk.may_read = 1;
-  BOOST_TEST((talk.feed("GET a\nGET b\nGET c\nGE") == LineConversation::State::paused));
+  BOOST_TEST((talk.feed("GET a\nGET b\nGET c\nGE") == dialects::LineConversation::State::paused));
   BOOST_TEST(talk.out == "VALUE a\n");
   talk.may_read = 1;
-  BOOST_TEST((talk.feed({}) == LineConversation::State::paused));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::paused));
   talk.may_read = 10;
-  BOOST_TEST((talk.feed("T d\n") == LineConversation::State::need_input));
+  BOOST_TEST((talk.feed("T d\n") == dialects::LineConversation::State::need_input));
   BOOST_TEST(talk.out == "VALUE a\nVALUE b\nVALUE c\nVALUE d\n");
 }
 
 BOOST_AUTO_TEST_CASE(the_longest_line_is_read_and_one_byte_more_ends_the_session) {
   const std::string longest(wire::line_bytes_max, 'x');
   Conversation at_limit;
-  BOOST_TEST((at_limit.feed(longest + "\r\n") == LineConversation::State::need_input));
+  BOOST_TEST((at_limit.feed(longest + "\r\n") == dialects::LineConversation::State::need_input));
   BOOST_TEST(at_limit.out.starts_with("ERROR an unknown verb"));
 
   Conversation beyond;
-  BOOST_TEST((beyond.feed(longest + "x\nGET a\n") == LineConversation::State::finished));
+  BOOST_TEST((beyond.feed(longest + "x\nGET a\n") == dialects::LineConversation::State::finished));
   BOOST_TEST(beyond.out.starts_with("ERROR the line is too long"));
-  BOOST_TEST((beyond.session.ending() == LineConversation::Ending::oversized));
+  BOOST_TEST((beyond.session.ending() == dialects::LineConversation::Ending::oversized));
   BOOST_TEST(beyond.submitted.empty());
 }
 
@@ -414,13 +417,13 @@ BOOST_AUTO_TEST_CASE(a_line_without_an_end_is_not_awaited_beyond_the_limit) {
   talk.answers_at_once = false;
   const std::string chunk(64 * 1024, 'x');
   talk.feed("GET a\n");
-  LineConversation::State state = LineConversation::State::need_input;
+  dialects::LineConversation::State state = dialects::LineConversation::State::need_input;
   std::size_t fed = 0;
-  for (; state == LineConversation::State::need_input; fed += chunk.size()) {
+  for (; state == dialects::LineConversation::State::need_input; fed += chunk.size()) {
     BOOST_REQUIRE(fed <= wire::line_bytes_max + chunk.size());
     state = talk.feed(chunk);
   }
-  BOOST_TEST((state == LineConversation::State::finished));
+  BOOST_TEST((state == dialects::LineConversation::State::finished));
   BOOST_TEST(talk.session.held_bytes() == 0U);
   talk.answer(1);
   BOOST_TEST(talk.out == "VALUE a\nERROR the line is too long\n");
@@ -439,12 +442,12 @@ BOOST_AUTO_TEST_CASE(a_value_of_the_largest_size_is_read_in_chunks) {
 BOOST_AUTO_TEST_CASE(exit_finishes_after_the_answers_before_it_and_ignores_what_follows) {
   Conversation talk;
   talk.answers_at_once = false;
-  BOOST_TEST((talk.feed("GET a\nexit\nGET b\n") == LineConversation::State::finished));
+  BOOST_TEST((talk.feed("GET a\nexit\nGET b\n") == dialects::LineConversation::State::finished));
   BOOST_TEST(!talk.session.queue().empty());
   talk.answer(1);
   BOOST_TEST(talk.out == "VALUE a\n");
   BOOST_TEST(talk.session.queue().empty());
-  BOOST_TEST((talk.feed("GET c\n") == LineConversation::State::finished));
+  BOOST_TEST((talk.feed("GET c\n") == dialects::LineConversation::State::finished));
   BOOST_TEST(talk.submitted.size() == 1U);
 }
 
@@ -454,16 +457,16 @@ BOOST_AUTO_TEST_CASE(the_end_of_the_input_is_after_all_that_is_whole) {
   talk.feed("GET a\nGET b\n");
   talk.session.end_input();
   talk.may_read = 10;
-  BOOST_TEST((talk.feed({}) == LineConversation::State::finished));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::finished));
   BOOST_TEST(talk.out == "VALUE a\nVALUE b\n");
-  BOOST_TEST((talk.session.ending() == LineConversation::Ending::input_ended));
+  BOOST_TEST((talk.session.ending() == dialects::LineConversation::Ending::input_ended));
 }
 
 BOOST_AUTO_TEST_CASE(a_request_that_is_cut_off_is_never_executed) {
   Conversation line;
   line.feed("PUT a hal");
   line.session.end_input();
-  BOOST_TEST((line.feed({}) == LineConversation::State::finished));
+  BOOST_TEST((line.feed({}) == dialects::LineConversation::State::finished));
   BOOST_TEST(line.out == "ERROR the line has no end\n");
   BOOST_TEST(line.submitted.empty());
   BOOST_TEST((line.malformed_bytes == std::vector<std::size_t>{9}));
@@ -471,7 +474,7 @@ BOOST_AUTO_TEST_CASE(a_request_that_is_cut_off_is_never_executed) {
   Conversation legacy;
   legacy.feed(frame_of("PUT a half").substr(0, 8));
   legacy.session.end_input();
-  BOOST_TEST((legacy.feed({}) == LineConversation::State::finished));
+  BOOST_TEST((legacy.feed({}) == dialects::LineConversation::State::finished));
   BOOST_TEST(legacy.out == frame_of("Invalid command"));
   BOOST_TEST(legacy.submitted.empty());
 }
@@ -480,7 +483,7 @@ BOOST_AUTO_TEST_CASE(a_closed_input_drops_what_is_cut_off_without_a_word) {
   Conversation talk;
   talk.feed("GET a\nPUT b hal");
   talk.session.close_input();
-  BOOST_TEST((talk.feed({}) == LineConversation::State::finished));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::finished));
   BOOST_TEST(talk.out == "VALUE a\n");
 }
 
@@ -504,7 +507,7 @@ BOOST_AUTO_TEST_CASE(any_bytes_in_any_chunks_are_answered_or_end_the_session) {
       talk.feed(bytes);
     }
     talk.session.end_input();
-    BOOST_REQUIRE((talk.feed({}) == LineConversation::State::finished));
+    BOOST_REQUIRE((talk.feed({}) == dialects::LineConversation::State::finished));
     BOOST_REQUIRE(talk.session.queue().empty());
   }
 }
@@ -513,17 +516,18 @@ BOOST_AUTO_TEST_CASE(a_read_does_not_overtake_a_change_of_its_own_conversation) 
   Conversation talk;
   talk.answers_at_once = false;
   BOOST_TEST((talk.feed("PUT a 1\nPUT b 1\nPING\nGET a\nGET b\nDELETE a\n") ==
-              LineConversation::State::full));
+              dialects::LineConversation::State::full));
   BOOST_TEST((talk.submitted == std::vector<std::uint64_t>{1, 2, 3}));
   talk.answer(1);
   talk.answer(2);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::full));  // the ping can be anything
+  BOOST_TEST(
+      (talk.feed({}) == dialects::LineConversation::State::full));  // the ping can be anything
   talk.answer(3);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::full));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::full));
   BOOST_TEST((talk.submitted == std::vector<std::uint64_t>{1, 2, 3, 4, 5}));
   talk.answer(5);
   talk.answer(4);
-  BOOST_TEST((talk.feed({}) == LineConversation::State::need_input));
+  BOOST_TEST((talk.feed({}) == dialects::LineConversation::State::need_input));
   talk.answer(6);
   BOOST_TEST(talk.out == "OK\nOK\nOK\nVALUE a\nVALUE b\nOK\n");
 }

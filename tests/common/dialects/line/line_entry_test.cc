@@ -12,7 +12,7 @@ namespace {
 
 /// Cut in two at every position, and with the shortcut open. The key k must stay untouched.
 void check_every_split_with_password(ByteView bytes, ByteView expected) {
-  const PasswordCheck is_password = [](ByteView guess) { return guess == "open sesame"; };
+  const dialects::PasswordCheck is_password = [](ByteView guess) { return guess == "open sesame"; };
   for (std::size_t at = 0; at <= bytes.size(); ++at) {
     Conversation talk;
     talk.open_shortcut();
@@ -46,7 +46,7 @@ BOOST_AUTO_TEST_CASE(a_connection_has_one_guess) {
 
 BOOST_AUTO_TEST_CASE(a_long_request_before_the_password_is_not_kept) {
   check_every_split_with_password(
-      "@a.1 PUT k " + Bytes(LineConversation::request_before_auth_bytes_max, 'x'),
+      "@a.1 PUT k " + Bytes(dialects::LineConversation::request_before_auth_bytes_max, 'x'),
       "@a.1 ERROR a password is needed: AUTH password\n");
 }
 

@@ -13,10 +13,10 @@ namespace kv::sockets {
 namespace {
 
 /// A connection to a store in this process, as in phases 1 and 2.
-struct Talk final : LineOwner {
+struct Talk final : dialects::LineOwner {
   ShardedStore store;
-  LineConversation session;
-  LineConversation::Scratch scratch;
+  dialects::LineConversation session;
+  dialects::LineConversation::Scratch scratch;
   Bytes out;
   std::vector<Command> submitted;
   std::size_t malformed_lines = 0;

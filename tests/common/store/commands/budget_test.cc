@@ -21,9 +21,9 @@ namespace {
 struct World {
   World() { store.store.put("k", std::string(value_bytes_max, 'v')); }
 
-  Server server;
-  WorldStore store{false};
-  RespTalk talk{store, server};
+  dialects::Server server;
+  dialects::WorldStore store{false};
+  dialects::RespTalk talk{store, server};
 };
 
 std::string repeated(const std::string& text, int times) {
@@ -260,7 +260,7 @@ BOOST_AUTO_TEST_CASE(members_come_in_the_order_of_their_bytes) {
   }
   Collections now{2};
   now.run(request);
-  const std::string expected = resp_request({names.begin(), names.end()});
+  const std::string expected = dialects::resp_request({names.begin(), names.end()});
   for (const char* const read :
        {"SMEMBERS odd", "SUNION odd odd", "SINTER odd odd", "SDIFF odd t"}) {
     BOOST_TEST((now.run(read).answer == expected), read);
@@ -268,9 +268,9 @@ BOOST_AUTO_TEST_CASE(members_come_in_the_order_of_their_bytes) {
 }
 
 BOOST_AUTO_TEST_CASE(long_requests_of_a_pipeline_do_not_share_an_entry) {
-  const Server server;
-  WorldStore store{true};
-  RespTalk talk{store, server};
+  const dialects::Server server;
+  dialects::WorldStore store{true};
+  dialects::RespTalk talk{store, server};
   talk.ask("SADD s a\n");
   const std::size_t entries_before = store.answered;
   const std::string answer = "*200000\r\n" + repeated("$1\r\na\r\n", 200'000);
@@ -287,7 +287,7 @@ BOOST_AUTO_TEST_CASE(a_value_that_is_named_many_times_makes_no_huge_answer) {
   BOOST_TEST(!world.store.store.get("a"));
   world.talk.ask("HSET h f " + std::string(60'000, 'v') + "\n");
   BOOST_TEST((world.talk.ask("HMGET h" + repeated(" f", 3000) + "\n") == refusal));
-  Talk<MemcacheConversation> memcache{world.store, world.server};
+  dialects::Talk<dialects::MemcacheConversation> memcache{world.store, world.server};
   BOOST_TEST((memcache.ask("get" + repeated(" k", 3000) + "\r\n") ==
               "CLIENT_ERROR " + std::string{too_long_an_answer}));
 }

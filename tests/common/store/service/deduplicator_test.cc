@@ -17,7 +17,7 @@
 #include "common/store/service/store_service.h"
 #include "tests/eventually.h"
 
-namespace kv::sockets {
+namespace kv {
 BOOST_AUTO_TEST_SUITE(service_deduplicator)
 
 namespace {
@@ -317,4 +317,4 @@ BOOST_AUTO_TEST_CASE(a_write_that_threw_may_be_tried_again) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::sockets
+}  // namespace kv

@@ -6,7 +6,7 @@
 
 #include "common/store/service/store_service.h"
 
-namespace kv::sockets {
+namespace kv {
 BOOST_AUTO_TEST_SUITE(phase1_evictor)
 
 namespace {
@@ -106,4 +106,4 @@ BOOST_AUTO_TEST_CASE(only_a_cache_stands_before_the_store) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::sockets
+}  // namespace kv

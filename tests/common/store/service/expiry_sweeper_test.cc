@@ -9,7 +9,7 @@
 #include "common/store/service/store_service.h"
 #include "tests/must.h"
 
-namespace kv::sockets {
+namespace kv {
 BOOST_AUTO_TEST_SUITE(phase1_expiry_sweeper)
 
 namespace {
@@ -38,7 +38,7 @@ struct BusyStore final : Service {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(what_is_over_goes_though_nobody_reads_it) {
-  const std::unique_ptr<EventLoop> loop = must(EventLoop::open());
+  const std::unique_ptr<host::EventLoop> loop = must(host::EventLoop::open());
   Store store;
   StoreService items{store};
   for (int i = 0; i < 1'000; ++i) {
@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(what_is_over_goes_though_nobody_reads_it) {
 }
 
 BOOST_AUTO_TEST_CASE(it_keeps_up_with_writers_that_are_ten_times_as_fast_as_its_pages) {
-  const std::unique_ptr<EventLoop> loop = must(EventLoop::open());
+  const std::unique_ptr<host::EventLoop> loop = must(host::EventLoop::open());
   BusyStore busy;
   busy.write();
   ExpirySweeper sweeper{*loop, busy, {.pause = std::chrono::milliseconds{1}}};
@@ -94,4 +94,4 @@ BOOST_AUTO_TEST_CASE(one_replica_erases_at_once_whatever_the_numbers_are) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
-}  // namespace kv::sockets
+}  // namespace kv
