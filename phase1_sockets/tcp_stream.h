@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "common/os/sockets/tls_pipe.h"
 #include "phase1_sockets/loop/loop_context.h"

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
 #include "common/core/turn_budget.h"

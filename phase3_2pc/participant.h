@@ -22,7 +22,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>

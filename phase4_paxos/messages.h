@@ -28,7 +28,5 @@
 
 #include "phase4_paxos/messages/catch_up.h"
 #include "phase4_paxos/messages/clients.h"
-#include "phase4_paxos/messages/codec.h"
 #include "phase4_paxos/messages/leadership.h"
 #include "phase4_paxos/messages/records.h"
-#include "phase4_paxos/paper_messages.h"

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <deque>
 
-#include "common/core/bytes.h"
 #include "common/core/check.h"
 #include "phase4_paxos/acceptor.h"
 #include "phase4_paxos/ballot.h"

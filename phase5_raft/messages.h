@@ -27,7 +27,6 @@
 #include "common/kv/command.h"
 #include "common/replica/members/disk_identity.h"
 #include "phase5_raft/ids.h"
-#include "phase5_raft/membership.h"
 #include "phase5_raft/paper_messages.h"
 
 namespace kv::raft {

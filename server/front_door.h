@@ -11,7 +11,6 @@
 // The service may answer inside submit(), or later from any thread.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>

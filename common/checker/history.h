@@ -4,9 +4,6 @@
 //   {"client":7,"op":"put","key":"a","value":"1","call":12,"return":34,"result":"ok"}
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "common/checker/operation.h"
 #include "common/core/bytes.h"
 #include "common/core/result.h"

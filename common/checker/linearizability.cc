@@ -8,7 +8,6 @@
 
 #include "common/checker/key_events.h"
 #include "common/checker/proof.h"
-#include "common/core/transformed.h"
 #include "common/core/utf8.h"
 
 namespace kv::checker {

@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "common/checker/history.h"
 #include "common/checker/key_search.h"
 
 namespace kv::checker {

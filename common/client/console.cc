@@ -8,7 +8,6 @@
 #include "common/client/wording.h"
 #include "common/core/check.h"
 #include "common/core/text/wrapping.h"
-#include "common/core/utf8.h"
 #include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/core/lasting.h"
-#include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
 
 namespace kv::dialects {

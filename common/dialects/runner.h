@@ -35,7 +35,6 @@
 #include "common/dialects/jobs/job_clock.h"
 #include "common/dialects/jobs/job_lines.h"
 #include "common/kv/service.h"
-#include "common/store/commands/workspace.h"
 
 namespace kv::dialects {
 

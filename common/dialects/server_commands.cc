@@ -1,4 +1,3 @@
-#include "common/core/number_text.h"
 #include "common/dialects/command_table.h"
 
 namespace kv::dialects {

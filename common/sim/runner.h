@@ -13,7 +13,6 @@
 #include <string>
 
 #include "common/sim/protocol.h"
-#include "common/sim/scenario/scenario.h"
 
 namespace kv::sim {
 

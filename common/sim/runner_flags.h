@@ -1,8 +1,6 @@
 // The flags that all phaseN_sim programs share.
 #pragma once
 
-#include <string>
-
 #include "common/core/result.h"
 #include "common/sim/runner.h"
 

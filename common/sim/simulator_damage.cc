@@ -10,7 +10,6 @@
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/node.h"
 #include "common/sim/simulator.h"
-#include "common/sim/world.h"
 
 namespace kv::sim {
 namespace {

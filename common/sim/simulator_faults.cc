@@ -1,6 +1,5 @@
 // How the Simulator begins and ends the faults of its scenario.
 #include <algorithm>
-#include <utility>
 
 #include "common/core/check.h"
 #include "common/core/check_argument.h"
@@ -11,7 +10,6 @@
 #include "common/sim/scenario/scenario_values.h"
 #include "common/sim/simulator.h"
 #include "common/sim/triggers.h"
-#include "common/sim/world.h"
 
 namespace kv::sim {
 namespace {

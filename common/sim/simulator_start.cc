@@ -5,11 +5,9 @@
 
 #include "common/core/check.h"
 #include "common/sim/clients.h"
-#include "common/sim/machine/node.h"
 #include "common/sim/operator/operated_cluster.h"
 #include "common/sim/operator/restore_drill.h"
 #include "common/sim/simulator.h"
-#include "common/sim/world.h"
 
 namespace kv::sim {
 namespace {

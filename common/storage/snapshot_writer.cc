@@ -1,6 +1,5 @@
 #include "common/storage/snapshot_writer.h"
 
-#include <string>
 #include <utility>
 #include <vector>
 

@@ -25,7 +25,6 @@
 #include <cstdint>
 #include <deque>
 #include <list>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "common/core/check.h"
 #include "common/core/digest.h"
 #include "common/core/hash.h"
 #include "common/core/hash_step.h"

@@ -7,7 +7,6 @@
 #include "common/core/hash.h"
 #include "common/core/hash_step.h"
 #include "common/kv/command_bytes.h"
-#include "common/kv/program.h"
 #include "common/store/backup/restored_state.h"
 #include "common/store/commands/execute.h"
 

@@ -1,7 +1,6 @@
 #include "common/wire/text_encoding.h"
 
 #include <algorithm>
-#include <string>
 
 #include <boost/locale/utf.hpp>
 

@@ -13,7 +13,6 @@
 #include "common/client/program/server_addresses.h"
 #include "common/client/transport.h"
 #include "common/core/result.h"
-#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/answer_filter.h"
 #include "phase1_sockets/client/client_driver.h"
 

@@ -3,7 +3,6 @@
 // One thread serves all of them. It starts with the first watch.
 #pragma once
 
-#include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>

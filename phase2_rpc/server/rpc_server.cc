@@ -14,7 +14,6 @@
 #include <boost/asio/post.hpp>
 
 #include "common/core/check.h"
-#include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/core/secret_text.h"
 #include "common/os/guest/forks.h"

@@ -5,7 +5,6 @@
 // This is enough if nobody can change the traffic. Otherwise use TLS.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "common/core/bytes.h"

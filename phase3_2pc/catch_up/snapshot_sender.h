@@ -8,7 +8,6 @@
 
 #include "common/core/time.h"
 #include "common/core/transformed.h"
-#include "common/kv/replica.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/options.h"
 #include "phase3_2pc/replica/outbox.h"

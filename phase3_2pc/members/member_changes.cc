@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/core/check.h"
-#include "common/core/hash.h"
 #include "common/core/quorum.h"
 #include "common/core/random.h"
 #include "common/kv/failure_reason.h"

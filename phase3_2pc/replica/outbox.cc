@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "common/core/check.h"
-
 namespace kv::two_phase {
 namespace {
 

@@ -5,7 +5,6 @@
 // reports there which other claims got their keys, or must die. Use it from one thread.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <utility>
 #include <vector>

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/core/check.h"
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
 #include "common/replica/members/fresh_id.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/core/check.h"
-#include "common/core/random.h"
 #include "common/replica/members/fresh_id.h"
 #include "common/replica/members/handshake.h"
 #include "phase3_2pc/replica/notes.h"

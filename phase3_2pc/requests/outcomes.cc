@@ -6,7 +6,6 @@
 #include "common/core/hash.h"
 #include "common/core/transformed.h"
 #include "common/store/sessions.h"
-#include "common/store/store.h"
 #include "common/wire/fields.h"
 
 namespace kv::two_phase {

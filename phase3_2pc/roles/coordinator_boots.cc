@@ -2,7 +2,6 @@
 // that it must repeat, and its part of a snapshot.
 #include <algorithm>
 
-#include "common/core/check.h"
 #include "phase3_2pc/coordinator.h"
 
 namespace kv::two_phase {

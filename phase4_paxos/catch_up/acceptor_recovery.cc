@@ -4,7 +4,6 @@
 
 #include "common/core/quorum.h"
 #include "common/core/varint.h"
-#include "common/wire/logfmt.h"
 #include "phase4_paxos/requests/operation_notes.h"
 #include "phase4_paxos/roles/local_messages.h"
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/replica/members/fresh_id.h"
-#include "common/wire/logfmt.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/replica/members/contradiction.h"
-#include "common/wire/logfmt.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {

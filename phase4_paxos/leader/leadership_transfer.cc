@@ -5,7 +5,6 @@
 #include "common/core/quorum.h"
 #include "common/kv/failure_reason.h"
 #include "common/replica/members/member_rules.h"
-#include "common/wire/logfmt.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {

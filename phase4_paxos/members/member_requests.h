@@ -3,7 +3,6 @@
 // repeatedly until it answers.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "common/core/time.h"

@@ -5,14 +5,12 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/core/varint.h"
 #include "common/kv/command_group.h"
 #include "common/kv/program.h"
 #include "common/kv/scan.h"
 #include "common/kv/session_expiry.h"
 #include "common/store/sessions.h"
 #include "common/wire/hop_fields.h"
-#include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
 #include "phase4_paxos/requests/operation_notes.h"
 

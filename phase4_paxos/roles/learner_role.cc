@@ -2,13 +2,10 @@
 // reads, restarts and snapshots.
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/core/varint.h"
 #include "common/kv/command_group.h"
-#include "common/wire/logfmt.h"
 #include "phase4_paxos/learner.h"
 #include "phase4_paxos/requests/command_batch.h"
 #include "phase4_paxos/requests/operation_notes.h"

@@ -12,7 +12,6 @@
 // Derived classes decide how roles run: RoleThreads with threads, LateRoles for the simulator.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string_view>

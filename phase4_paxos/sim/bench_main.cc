@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "common/core/check.h"
 #include "common/os/flags.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 

@@ -1,6 +1,5 @@
 #include "phase4_paxos/threads/role_threads.h"
 
-#include <deque>
 #include <mutex>
 #include <utility>
 

@@ -14,7 +14,6 @@
 #include "common/kv/replica.h"
 #include "phase5_raft/catch_up/state_snapshots.h"
 #include "phase5_raft/leader/followers.h"
-#include "phase5_raft/messages.h"
 #include "phase5_raft/raft_options.h"
 
 namespace kv::raft {

@@ -1,7 +1,6 @@
 // A message in the CS3700 simulator: one JSON object in each datagram.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

@@ -10,7 +10,6 @@
 #include "common/core/time.h"
 #include "phase5_raft/leader/progress.h"
 #include "phase5_raft/membership.h"
-#include "phase5_raft/messages.h"
 #include "phase5_raft/raft_options.h"
 
 namespace kv::raft {

@@ -6,7 +6,6 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "phase5_raft/messages.h"
 #include "phase5_raft/roles/server_view.h"
 
 namespace kv::raft {

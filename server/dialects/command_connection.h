@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
 #include "common/dialects/client_list.h"
 #include "common/dialects/conversation.h"

@@ -11,11 +11,8 @@
 
 #include <functional>
 #include <memory>
-#include <string>
-#include <utility>
 
 #include "common/core/result.h"
-#include "common/core/time.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
 #include "server/http/http_answer.h"

@@ -2,7 +2,6 @@
 // functions do no I/O and read no clock.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,7 +10,6 @@
 #include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/replica/members/members.h"
-#include "common/replica/threads/replica_host.h"
 #include "server/replica/peers/peer_contact.h"
 #include "server/replica/replica_program.h"
 

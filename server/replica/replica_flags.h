@@ -11,7 +11,6 @@
 #include "common/core/time.h"
 #include "common/os/flags.h"
 #include "common/os/process/server_flags.h"
-#include "common/replica/threads/replica_host.h"
 #include "server/replica/replica_program.h"
 
 namespace kv::server {

@@ -10,7 +10,6 @@
 
 #include "common/core/random.h"
 #include "common/os/disk/disk.h"
-#include "common/os/log.h"
 #include "common/os/process/limits/memory_guard.h"
 #include "common/replica/threads/shared_capped_disk.h"
 #include "common/wire/logfmt.h"

@@ -16,7 +16,6 @@
 #include <memory>
 #include <string>
 
-#include "common/core/result.h"
 #include "common/os/flags.h"
 #include "tools/bench/give_up.h"
 

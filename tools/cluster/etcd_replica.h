@@ -6,8 +6,6 @@
 // one in its own folder.
 #pragma once
 
-#include <string>
-
 #include "common/core/result.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/cluster/faults/fault_proxy.h"

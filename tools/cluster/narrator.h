@@ -10,7 +10,6 @@
 #include <map>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "common/core/mutex.h"
 #include "common/core/time.h"

@@ -3,7 +3,6 @@
 
 #include <memory>
 
-#include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/os/process/descriptor.h"

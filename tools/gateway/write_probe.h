@@ -5,7 +5,6 @@
 // applies it as a write, but it changes no key and no revision.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 

@@ -1,7 +1,6 @@
 // The record of a judged run: its requests, messages and faults, and how it ended.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>

@@ -6,13 +6,11 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/core/ids.h"
 #include "common/core/random.h"
-#include "common/sim/scenario/scenario.h"
 #include "tools/judge/stage.h"
 
 namespace kv::judge {

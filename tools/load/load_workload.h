@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "common/core/bytes.h"
-#include "common/core/random.h"
 #include "tools/load/clients/load_dialect.h"
 #include "tools/load/load_keys.h"
 

@@ -7,7 +7,6 @@
 #include <charconv>
 #include <iterator>
 #include <sstream>
-#include <string_view>
 #include <unordered_set>
 
 #include <boost/algorithm/hex.hpp>

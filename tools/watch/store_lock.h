@@ -9,10 +9,8 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "common/core/result.h"
 #include "common/core/time.h"
 #include "tools/watch/store_calls.h"
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "common/client/end_signal.h"
 #include "common/os/clock.h"
 
 namespace kv::client {

@@ -13,7 +13,6 @@
 #include "common/client/console.h"
 #include "common/client/end_signal.h"
 #include "common/client/program/blocked_call_breaker.h"
-#include "common/client/program/client_socket.h"
 #include "common/client/standard_terminal.h"
 #include "common/core/random.h"
 #include "common/os/clock.h"

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <utility>
 
 #include "common/client/program/call_deadline.h"
 #include "common/core/result.h"

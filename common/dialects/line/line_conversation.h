@@ -21,7 +21,6 @@
 #include "common/dialects/line/look_ahead.h"
 #include "common/dialects/line/open_batch.h"
 #include "common/kv/command.h"
-#include "common/kv/service.h"
 #include "common/wire/text/legacy.h"
 #include "common/wire/text/line.h"
 

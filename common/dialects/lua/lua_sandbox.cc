@@ -8,7 +8,6 @@
 
 #include "common/dialects/lua/lua_context.h"
 #include "common/dialects/lua/lua_values.h"
-#include "common/dialects/script.h"
 
 namespace kv::dialects {
 namespace {

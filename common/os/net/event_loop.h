@@ -15,7 +15,6 @@
 #include <cerrno>
 #include <functional>
 #include <memory>
-#include <string>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -23,7 +22,6 @@
 
 #include <boost/intrusive/list.hpp>
 
-#include "common/core/check.h"
 #include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/core/time.h"

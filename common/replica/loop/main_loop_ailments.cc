@@ -4,7 +4,6 @@
 
 #include "common/replica/loop/main_loop.h"
 #include "common/wire/link_signal.h"
-#include "common/wire/logfmt.h"
 
 namespace kv::host {
 

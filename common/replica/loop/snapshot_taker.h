@@ -1,7 +1,6 @@
 // Takes a Replica's snapshots, and passes one chunk to the disk in each turn.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>

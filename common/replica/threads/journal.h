@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/os/disk/disk.h"

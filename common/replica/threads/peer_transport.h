@@ -8,7 +8,6 @@
 #include <functional>
 #include <vector>
 
-#include "common/core/bytes.h"
 #include "common/core/ids.h"
 #include "common/kv/replica.h"
 #include "common/replica/loop/input_queue.h"

@@ -11,7 +11,6 @@
 // a new history of changes, for example after a restart.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <optional>

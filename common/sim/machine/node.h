@@ -18,7 +18,6 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "common/kv/replica.h"
-#include "common/kv/roles.h"
 #include "common/replica/loop/busy_time.h"
 #include "common/replica/loop/main_loop.h"
 #include "common/sim/machine/disk.h"

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/core/hash.h"
 #include "common/kv/request_hash.h"
 
 namespace kv {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/core/turn_budget.h"
 #include "common/kv/failure_reason.h"
 
 namespace kv::server {

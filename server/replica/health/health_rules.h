@@ -9,7 +9,6 @@
 #include "common/core/time.h"
 #include "common/kv/server_health.h"
 #include "common/replica/members/members.h"
-#include "common/replica/threads/replica_host.h"
 #include "server/replica/diagnosis.h"
 #include "server/replica/health/health_history.h"
 #include "server/replica/peers/peer_contact.h"

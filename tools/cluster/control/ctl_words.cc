@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "common/core/joined.h"
-#include "common/core/time.h"
 #include "common/core/transformed.h"
 #include "common/os/flags.h"
 

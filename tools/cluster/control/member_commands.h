@@ -7,7 +7,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "common/core/result.h"
 #include "tools/cluster/cluster.h"

@@ -10,7 +10,6 @@
 
 #include "common/client/console.h"
 #include "common/client/script_line.h"
-#include "common/client/wording.h"
 #include "common/core/joined.h"
 #include "common/core/text/capitals.h"
 #include "common/os/disk/whole_file.h"

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/os/clock.h"
-#include "common/os/sockets/certificate_check.h"
 
 namespace kv::etcd {
 namespace {

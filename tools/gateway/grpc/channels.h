@@ -1,7 +1,6 @@
 // The gateway's connections to etcd's members, and their renewal when the TLS files change.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <vector>
 

@@ -11,7 +11,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <vector>
 
 #include "common/core/random.h"
 #include "tools/judge/schedules/stage_parts.h"

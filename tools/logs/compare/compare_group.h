@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/checker/history.h"
 #include "common/checker/jepsen_history.h"
 #include "common/core/result.h"
 #include "tools/logs/client_log.h"

@@ -14,7 +14,6 @@
 #include <unordered_set>
 #include <vector>
 
-#include "common/checker/history.h"
 #include "common/checker/linearizability.h"
 #include "common/checker/proof.h"
 #include "tools/logs/files/log_time.h"

@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "common/replica/loop/busy_time.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {

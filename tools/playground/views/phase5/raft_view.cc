@@ -4,7 +4,6 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/replica/members/handshake.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/replica/raft_replica.h"
