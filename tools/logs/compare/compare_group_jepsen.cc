@@ -45,7 +45,7 @@ bool Group::begins_jepsen(std::string_view text) {
   file_.jepsen.emplace(*form, std::bind_front(&Group::add_jepsen, this));
   if (form == checker::JepsenReader::Form::log) {
     // The earlier lines were other output, such as a build tool's, so they are not errors.
-    file_.first_odd.clear();
+    file_.first_odd.reset();
   }
   ++jepsen_files_;
   return true;
