@@ -86,8 +86,7 @@ class RespConversation final : public Conversation {
   const Server& server_;
   Client client_;
   RespReader reader_;
-  const commands::CommandInfo* command_ =
-      nullptr;  // what is_builtin() or is_pipelined_job() has found
+  const commands::CommandInfo* command_ = nullptr;  // from is_builtin() or is_pipelined_job()
   std::unique_ptr<Queue> queue_;
   std::unique_ptr<Listener> listener_;  // while the client waits for changes
   Watched watched_;

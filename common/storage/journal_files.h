@@ -41,10 +41,9 @@ class JournalFiles {
     std::uint64_t first_segment_bytes = SegmentSizes::first_bytes_default;
   };
   struct Recovery {
-    std::uint64_t bytes = 0;       // the size on disk of the batches that were read
-    std::uint64_t torn_bytes = 0;  // these were dropped, and never acknowledged
-    std::optional<std::string>
-        damage{};  // of older segments, which were not needed and are removed
+    std::uint64_t bytes = 0;              // the size on disk of the batches that were read
+    std::uint64_t torn_bytes = 0;         // these were dropped, and never acknowledged
+    std::optional<std::string> damage{};  // of older segments, which are needless and removed
   };
   /// The records from `from` to before `until`, which end at `last_bytes` in the last segment.
   struct Range {

@@ -116,8 +116,7 @@ Result<> UdpTransport::send_once(Attempts& attempts) {
     sent = driver_.send();
   }
   if (sent && driver_.sent() == ClientDriver::Sent::nothing) {
-    return client::socket_error(
-        EAGAIN);  // the kernel's buffer is full, but a later attempt may succeed
+    return client::socket_error(EAGAIN);  // the kernel's buffer is full for now
   }
   return sent;
 }

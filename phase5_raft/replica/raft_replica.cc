@@ -132,7 +132,7 @@ bool RaftReplica::awaits_feature_level() const {
   return raft_store_ && raft_store_->identity().awaits_feature_level();
 }
 
-/// Versions of two RaftNodes are never the same.
+/// Versions of two RaftStores are never the same.
 std::uint64_t RaftReplica::members_version() const {
   return (restarts_ << 32) + (raft_store_ ? raft_store_->members_version() : 0);
 }

@@ -22,7 +22,7 @@ constexpr LargeClass listed_classes[] = {
     {"phase3_2pc/replica/two_phase_replica.h", "TwoPhaseReplica", 53, 40},
     {"phase4_paxos/options.h", "PaxosOptions", 0, 35},
     {"phase4_paxos/replica/paxos_replica.h", "PaxosReplica", 34, 37},
-    {"phase5_raft/replica/raft_store.h", "RaftNode", 49, 48},
+    {"phase5_raft/replica/raft_store.h", "RaftStore", 49, 48},
     {"server/replica/peers/peer_link.h", "PeerLink", 20, 41},
     {"tools/judge/stage.h", "Stage", 0, 32},
     {"tools/logs/compare/compare_group.h", "Group", 25, 33},

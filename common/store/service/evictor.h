@@ -45,8 +45,7 @@ class Evictor final : public Service {
   const std::function<std::uint64_t()> used_bytes_;
   KeyAges ages_;
   Mutex evicting_;
-  std::uint64_t scan_position_ QUINTET_GUARDED_BY(evicting_) =
-      0;  // where in the store it evicts next
+  std::uint64_t scan_position_ QUINTET_GUARDED_BY(evicting_) = 0;  // where it evicts next
   std::atomic<std::uint64_t> evicted_{0};
   std::atomic<std::uint64_t> mean_item_bytes_{UINT64_MAX};  // at the last eviction
 };

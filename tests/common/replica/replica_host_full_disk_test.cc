@@ -80,8 +80,7 @@ BOOST_AUTO_TEST_CASE(even_reads_are_refused_once_the_reserved_disk_space_is_used
     out.answers.push_back({id, {}});
   };
   auto options = running.options();
-  options.request_timeout =
-      std::chrono::hours{1};  // so a prompt refusal can't come from the timeout
+  options.request_timeout = std::chrono::hours{1};  // so it can't cause a prompt refusal
   BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
   std::vector<Send> sends;
   for (int i = 0; i < 400; ++i) {

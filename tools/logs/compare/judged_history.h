@@ -31,9 +31,8 @@ struct Judgement {
   /// The checker's result for the judged keys. `result.counterexample` holds the operations of the
   /// proof.
   checker::CheckResult result;
-  std::size_t wrong = 0;  // for `no`: the index of the wrong answer in `result.counterexample`
-  Micros clock_offset =
-      0;  // add this to the times in `result.counterexample` to get the times of the logs
+  std::size_t wrong = 0;    // for `no`: the index of the wrong answer in `result.counterexample`
+  Micros clock_offset = 0;  // add this to the counterexample's times to get those of the logs
 };
 
 /// A reason to distrust the verdict: some input was not understood, or is missing.
