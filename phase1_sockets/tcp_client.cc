@@ -74,7 +74,7 @@ CallResult TcpTransport::await_answer(client::CallDeadline& deadline) {
       if (!received) {
         disconnect(received.error().message);
       }
-      return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
+      return {.outcome = Outcome::answered, .reply = *std::move(reply)};
     }
     if (!other_protocol_.empty()) {
       return wrong_port();

@@ -44,7 +44,7 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
     if (deadline.wait(driver_.socket().number(), POLLIN, std::min(attempts.next, notice.due()))) {
       if (auto reply = receive(attempts)) {
         has_lost_server_ = false;
-        CallResult result{.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
+        CallResult result{.outcome = Outcome::answered, .reply = *std::move(reply)};
         if (attempts.sent - attempts.refused > 1) {
           result.copies_under_way = true;
           client::mark_sent_twice(command.verb, result);

@@ -14,14 +14,12 @@ namespace kv::dialects {
 namespace {
 
 constexpr ReplyView too_much_read{.status = Status::bad_request,
-                                  .value = {},
                                   .why = "one request reads at most 16 MiB: ask for less at once"};
 constexpr ReplyView too_much_viewed{
     .status = Status::bad_request,
-    .value = {},
     .why = "one request touches at most 256 MiB of values and pages: do less at once"};
-constexpr ReplyView too_much_written{
-    .status = Status::bad_request, .value = {}, .why = commands::why_too_much_is_written};
+constexpr ReplyView too_much_written{.status = Status::bad_request,
+                                     .why = commands::why_too_much_is_written};
 constexpr ReplyView too_late = ReplyView::failure(Status::conflict, FailureReason::waited_too_long);
 static_assert(Runner::job_time_max == std::chrono::seconds{10});
 

@@ -80,7 +80,7 @@ std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
 
 ReplyView Store::apply(const Command& command) {
   if (const char* why = refusal_of(command); why != nullptr) [[unlikely]] {
-    return {.status = Status::bad_request, .value = {}, .why = why};
+    return {.status = Status::bad_request, .why = why};
   }
   if (command.stamp.now_ms == 0 && !clock_) {
     return apply_unstamped(command);

@@ -138,7 +138,7 @@ CallResult TcpTransport::sending_failed(const std::string& why) {
   auto reply = take_answer();
   disconnect(why);
   if (reply) {
-    return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
+    return {.outcome = Outcome::answered, .reply = *std::move(reply)};
   }
   return not_sent(with_server_error(why), Obstacle::server, {});
 }

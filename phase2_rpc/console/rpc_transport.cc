@@ -82,9 +82,9 @@ client::CallResult outcome_of(Verb verb, const CallResult& result) {
   }
   auto reply = reply_of(verb, result);
   if (!reply) {
-    return {.outcome = Outcome::lost, .reply = {}, .why = "the answer is malformed"};
+    return {.outcome = Outcome::lost, .why = "the answer is malformed"};
   }
-  return {.outcome = Outcome::answered, .reply = std::move(*reply), .why = {}};
+  return {.outcome = Outcome::answered, .reply = std::move(*reply)};
 }
 
 RpcTransport::RpcTransport(const RpcClient::Options& options, std::string servers,

@@ -118,7 +118,7 @@ void serve_one(Dispatcher& dispatcher, Verb verb, Service& service, Where where,
     const auto at_once = [&asked](const CallResult& result) { asked.answer(result); };
     const CommandReader read = read_into<Ask>(command, bytes);
     if (read.too_long()) {
-      answer(at_once, {.status = Status::bad_request, .value = {}, .why = batch_rule});
+      answer(at_once, {.status = Status::bad_request, .why = batch_rule});
       return;
     }
     if (!read.good()) {
@@ -128,7 +128,7 @@ void serve_one(Dispatcher& dispatcher, Verb verb, Service& service, Where where,
     command.verb = verb;
     command.lives_ms = std::min(command.lives_ms, lives_ms_max);  // 0 unless `Ask` has the field
     if (!keys_are_valid(command)) {
-      answer(at_once, {.status = Status::bad_request, .value = {}, .why = key_rule});
+      answer(at_once, {.status = Status::bad_request, .why = key_rule});
       return;
     }
     if (const Origin& origin = context.metadata.origin; command.origin != origin) {

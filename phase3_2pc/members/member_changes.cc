@@ -43,7 +43,7 @@ MemberChanges::MemberChanges(NodeId self, const std::vector<NodeId>& members,
 
 void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, Effects& out) {
   const auto refuse = [&](Status status, std::string why) {
-    out.answers.push_back({id, {.status = status, .value = {}, .why = std::move(why)}});
+    out.answers.push_back({id, {.status = status, .why = std::move(why)}});
   };
   if (moves_leadership(change.verb)) {
     return refuse(Status::bad_request, "two-phase commit has no leader to hand over");

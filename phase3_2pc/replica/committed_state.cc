@@ -73,7 +73,7 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
   mark_progress();
   Plan plan;
   if (const char* why = refusal_of(command); why != nullptr) {
-    plan.reply = {.status = Status::bad_request, .value = {}, .why = why};
+    plan.reply = {.status = Status::bad_request, .why = why};
     return plan;
   }
   if (!changes_something(command.verb)) {

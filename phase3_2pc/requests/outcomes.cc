@@ -23,7 +23,7 @@ std::uint64_t name_hash(std::string_view name) {
 }
 
 bool refuse(Reply& reply, Status status, const char* why) {
-  reply = {.status = status, .value = {}, .why = why};
+  reply = {.status = status, .why = why};
   return true;
 }
 

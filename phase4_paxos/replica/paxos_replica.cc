@@ -179,7 +179,7 @@ void PaxosReplica::on_verdict(Instant now, DataVerdict verdict, Effects& out) {
 void PaxosReplica::request(Instant now, RequestId id, const Command& command, Effects& out) {
   output_.begin(out);
   if (refuses()) {
-    return output_.answer(id, {.status = Status::unavailable, .value = {}, .why = why_refusing()});
+    return output_.answer(id, {.status = Status::unavailable, .why = why_refusing()});
   }
   frontend_.request(now, id, command, output_);
 }

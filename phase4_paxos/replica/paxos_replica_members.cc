@@ -175,7 +175,7 @@ void PaxosReplica::change_members(Instant now, RequestId id, const MemberChange&
   now_ = now;
   output_.begin(out);
   if (diverged_) {
-    return output_.answer(id, {.status = Status::unavailable, .value = {}, .why = why_refusing()});
+    return output_.answer(id, {.status = Status::unavailable, .why = why_refusing()});
   }
   if (change.verb == MemberVerb::resign && !proposer_) {
     return output_.answer(id, {});

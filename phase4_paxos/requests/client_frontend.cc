@@ -31,7 +31,7 @@ bool has_hash(ByteView batch, std::uint64_t hash) {
 }
 
 Reply refusal(Status status, const char* why) {
-  return {.status = status, .value = {}, .why = why};
+  return {.status = status, .why = why};
 }
 
 }  // namespace

@@ -8,8 +8,7 @@ namespace kv::raft {
 namespace {
 
 void answer_role_down(RequestId id, Effects& out) {
-  out.answers.push_back(
-      {id, {.status = Status::unavailable, .value = {}, .why = "the role raft is down"}});
+  out.answers.push_back({id, {.status = Status::unavailable, .why = "the role raft is down"}});
 }
 
 }  // namespace

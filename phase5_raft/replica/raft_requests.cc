@@ -166,10 +166,8 @@ bool RaftStore::is_next_in_order(NodeId from, const Forward& forward,
                                  const ForwardedCommand& write) {
   std::uint64_t& taken = std::ranges::find(seen_boots_[from], forward.boot, &SeenBoot::boot)->taken;
   if (write.follows > taken) {
-    reply_to(
-        from,
-        {.number = write.number, .not_taken = forward.sequence, .reply = {}, .lacks = taken + 1},
-        forward.boot);
+    reply_to(from, {.number = write.number, .not_taken = forward.sequence, .lacks = taken + 1},
+             forward.boot);
     return false;
   }
   // This is a copy. A session gives the reply again; otherwise the forwarder finds it in its log.

@@ -442,7 +442,7 @@ void RaftStore::sweep(Instant now, Effects& out) {
 }
 
 void RaftStore::answer(RequestId id, Status status, const char* why, Effects& out) {
-  out.answers.push_back({id, {.status = status, .value = {}, .why = why}});
+  out.answers.push_back({id, {.status = status, .why = why}});
 }
 
 void RaftStore::refuse_as_diverged(RequestId id, Effects& out) {

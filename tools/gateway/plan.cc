@@ -89,7 +89,7 @@ Step step_for_erasure(Step::Kind kind, Reply reply, ReadItems& items, const Layo
     if (erasures.empty() || erasures.back().writes.size() == erased_together_max) {
       erasures.push_back({.verb = Verb::expire});
     }
-    erasures.back().writes.push_back({.key = Bytes{key}, .value = {}, .erase = true});
+    erasures.back().writes.push_back({.key = Bytes{key}, .erase = true});
   });
   Step step{.kind = kind, .reply = std::move(reply)};
   for (const Command& erasure : erasures) {

@@ -46,8 +46,8 @@ boost::json::object Services::answer(NodeId from, const maelstrom::Message& requ
                                       ? Error{"lin-tso answers only requests of the type ts"}
                                       : maelstrom::command_of(request);
   if (!command) {
-    return maelstrom::body_of(
-        Verb::get, {.status = Status::bad_request, .value = {}, .why = command.error().message});
+    return maelstrom::body_of(Verb::get,
+                              {.status = Status::bad_request, .why = command.error().message});
   }
   const bool creates = request.datum("create_if_not_exists") == "true";
   if (request.dest == "seq-kv") {

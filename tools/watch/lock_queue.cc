@@ -80,7 +80,7 @@ Guard guard_of_list(const std::string& key, const Reply& list) {
 }
 
 Write erasure_of_key(std::string key) {
-  return {.key = std::move(key), .value = {}, .erase = true};
+  return {.key = std::move(key), .erase = true};
 }
 
 }  // namespace

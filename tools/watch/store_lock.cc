@@ -89,8 +89,7 @@ std::optional<Reply> StoreLock::take_or_join(Instant until) {
   Reply reply = queue_->read();
   if (reply.status == Status::not_found) {
     if (std::optional<Reply> outcome =
-            claim({{.key = name_, .value = {}, .absent = true},
-                   {.key = queue_->key(), .value = {}, .absent = true}})) {
+            claim({{.key = name_, .absent = true}, {.key = queue_->key(), .absent = true}})) {
       return outcome;
     }
   }
@@ -130,7 +129,7 @@ std::optional<Reply> StoreLock::advance(Instant until, const Interrupted& interr
     }
   }
   if (found.status == Status::not_found) {
-    return claim({{.key = name_, .value = {}, .absent = true}});
+    return claim({{.key = name_, .absent = true}});
   }
   return has_failed(found) ? std::optional{found} : std::nullopt;
 }
@@ -217,7 +216,7 @@ Reply StoreLock::release() {
 Reply StoreLock::erase() {
   may_hold_ = false;
   return store_.call(rpc::kv_batch, {.guards = {{.key = name_, .value = holder_}},
-                                     .writes = {{.key = name_, .value = {}, .erase = true}}});
+                                     .writes = {{.key = name_, .erase = true}}});
 }
 
 }  // namespace kv::tools

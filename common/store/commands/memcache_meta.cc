@@ -179,8 +179,7 @@ void meta_get(MemcacheCall& call) {
   }
   std::optional<Item> item = call.get(meta.key);
   if (!item && meta.has('N')) {  // this client makes the value, while others find an empty one
-    const Item empty{
-        .value = {}, .ends_ms = ends_ms_of(meta.seconds_of_new(), call.items), .is_awaited = true};
+    const Item empty{.ends_ms = ends_ms_of(meta.seconds_of_new(), call.items), .is_awaited = true};
     call.items.put_with_marks(meta.key, empty);
     return answer_item(call, meta, empty, " W");
   }

@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds overdue_step{2000};
 Command erasure_of(const ScanPage& due) {
   Command command{.verb = Verb::expire};
   for (const ByteView key : due.keys) {
-    command.writes.push_back({.key = Bytes{key}, .value = {}, .erase = true});
+    command.writes.push_back({.key = Bytes{key}, .erase = true});
   }
   return command;
 }

@@ -80,8 +80,7 @@ pbf_reader header_of(pbf_reader response) {
 }
 
 KeyValue read_key_value(pbf_reader in) {
-  KeyValue found{
-      .key = {}, .value = {}, .mod_revision = number_in(in, 3), .lease = number_in(in, 6)};
+  KeyValue found{.key = {}, .mod_revision = number_in(in, 3), .lease = number_in(in, 6)};
   while (in.next()) {
     if (in.tag_and_type() == bytes_at(1)) {
       found.key = in.get_bytes();

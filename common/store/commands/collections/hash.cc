@@ -196,7 +196,7 @@ void sort_round(const Hash::Fields& fields, const SortRound& round, std::vector<
 }  // namespace
 
 Hash::Hash(Workspace& items, ByteView key, ItemKind kind)
-    : items_(items), key_(key), item_(items.get(key).value_or(Item{.value = {}, .kind = kind})) {
+    : items_(items), key_(key), item_(items.get(key).value_or(Item{.kind = kind})) {
   if (item_.pages == 0) {
     bytes_ = item_.value.size();
     size_ = count_fields(item_.value);
