@@ -251,4 +251,13 @@ struct Reply {
   }
 };
 
+/// Makes a used reply an empty `ok`; strings keep their capacity.
+inline void reset(Reply& reply) {
+  reply.status = Status::ok;
+  reply.value.clear();
+  reply.why.clear();
+  reply.reason = FailureReason::other;
+  reply.revision = 0;
+}
+
 }  // namespace kv

@@ -109,10 +109,7 @@ Sessions::Sessions(SessionBounds bounds) : bounds_{bounds} {
 
 bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   const Origin& origin = command.origin;
-  reply.value.clear();
-  reply.why.clear();
-  reply.reason = FailureReason::other;
-  reply.revision = 0;
+  reset(reply);
   check(!origin.client.empty() && changes_something(command.verb));
   if (origin.client.size() > client_bytes_max) {
     return refuse(reply, Status::bad_request, "the ID is too long");

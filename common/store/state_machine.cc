@@ -20,14 +20,6 @@ constexpr char snapshot_version = 1;
 constexpr std::size_t chunk_body_bytes_max =
     snapshot_chunk_bytes_max - fixed_bytes - varint_bytes_max - 2;
 
-void begin_replies(Reply& reply) {
-  reply.status = Status::ok;
-  reply.value.clear();
-  reply.why.clear();
-  reply.reason = FailureReason::other;
-  reply.revision = 0;
-}
-
 Bytes head_of(std::uint64_t applied, std::uint64_t checksum, LogTime time, std::uint64_t items,
               std::size_t sessions_bytes) {
   Bytes head;
@@ -108,7 +100,7 @@ void StateMachine::apply(const Entry& entry, Reply& reply, std::size_t reply_byt
   if (!is_group(entry.command.verb)) {
     return apply(entry, reply);
   }
-  begin_replies(reply);
+  reset(reply);
   skipped_.clear();
   grouped_.time = entry.time;
   std::size_t number = 0;
@@ -126,7 +118,7 @@ void StateMachine::apply(const Entry& entry, Reply& reply, std::size_t reply_byt
 }
 
 void StateMachine::read_group(const Command& group, Reply& reply) {
-  begin_replies(reply);
+  reset(reply);
   for (GroupReader reader{group, grouped_.command}; reader.next();) {
     read(grouped_.command, grouped_reply_);
     append_reply(reply.value, grouped_reply_);

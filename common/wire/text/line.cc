@@ -514,11 +514,7 @@ void append_line_request(Bytes& out, const Command& command) {
 }
 
 bool parse_line_answer(ByteView line, LineAnswer& answer) {
-  answer.reply.status = Status::ok;
-  answer.reply.value.clear();
-  answer.reply.why.clear();
-  answer.reply.reason = FailureReason::other;
-  answer.reply.revision = 0;
+  reset(answer.reply);
   answer.has_value = false;
   if (!take_origin(line, answer.origin)) {
     return false;
