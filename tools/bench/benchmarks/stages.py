@@ -12,15 +12,16 @@ OTHER = "other"
 # A pattern matches the beginning of a name. If two match, the later one wins.
 STAGES = {
     # Each request's event, recv, parsing, place in the order of answers, and send.
-    "front door": r"kv::(sockets|commands)::|kv::wire::\w*([Ll]ine|[Rr]esp)|event_base_loop",
+    "front door": r"kv::(server|sockets|dialects|commands|Deduplicator|host::EventLoop)::|kv::wire::\w*[Ll]ine"
+                  r"|event_base_loop",
     # Limits, timeouts and batching; in each pass of the main loop also the locks, timers and gauges.
-    "host's inbox": r"kv::host::(?!\w+$)",  # its classes only: its free functions serve all stages
+    "host's inbox": r"kv::host::(?!\w+$|EventLoop)",  # its classes only: its free functions serve all stages
     # The rules, once for each message. In 2PC also each write's locks, vote and outcome, at all replicas.
     "protocol": r"kv::(raft|paxos|two_phase)::",
     # Packing a command once, and reading it at each replica; the messages.
     "encoding": r"kv::wire::Field|kv::(\w+::)+fields$|kv::\w+::(encode|decode|take_entry|read_log_command)",
     # The checksum, the copy and the socket calls of each message.
-    "RPC, frames": r"kv::rpc::|boost::asio::detail::(scheduler|epoll_reactor)::run$",
+    "RPC, frames": r"kv::rpc::|kv::server::\w*Peer|boost::asio::detail::(scheduler|epoll_reactor)::run$",
     # The checksums and padding of its blocks, and the hand-over to its thread.
     "journal": r"kv::storage::|kv::host::(Journal|Disk|SystemFile|SyncTimes)",
     # The store's table, the revision and the digest, at each replica.
