@@ -5,6 +5,7 @@
 
 #include "common/core/transformed.h"
 #include "common/os/process/limits/memory_limit.h"
+#include "common/os/process/start_failure.h"
 #include "phase1_sockets/tcp/connection_protocol.h"
 
 namespace kv::sockets {

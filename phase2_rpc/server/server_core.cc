@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
+#include "common/wire/link_signal.h"
 #include "phase2_rpc/callbacks.h"
 
 namespace kv::rpc {

@@ -1,5 +1,7 @@
 #include "phase4_paxos/leader/heartbeats.h"
 
+#include "common/wire/link_signal.h"
+
 namespace kv::paxos {
 
 void Heartbeats::begin_ballot(const Quorums& quorums) {

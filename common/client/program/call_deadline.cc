@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/client/end_signal.h"
 #include "common/os/clock.h"
 
 namespace kv::client {

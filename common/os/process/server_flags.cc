@@ -12,6 +12,7 @@
 #include "common/os/process/descriptor.h"
 #include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/limits/processors.h"
+#include "common/os/process/start_failure.h"
 #include "common/os/sockets/announced_address.h"
 
 namespace kv::host {

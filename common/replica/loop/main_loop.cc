@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/slow_wait.h"
 #include "common/kv/command_group.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/os/clock.h"
+#include "common/os/sockets/certificate_check.h"
 
 namespace kv::etcd {
 namespace {

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/replica/loop/busy_time.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
