@@ -114,7 +114,7 @@ bool Learner::apply_next(RoleOutput* output) {
 }
 
 /// A value has the leader's time, and then batches of clients' commands or a change of members.
-/// execute_batch() gives each command to the state machine, and its reply to the client's replica.
+/// execute_batch() gives each command to the state machine, and its reply to the local frontend.
 void Learner::execute(Slot slot, const Bytes& value, RoleOutput* output) {
   ByteView rest = value;
   const auto time = read_time(rest);

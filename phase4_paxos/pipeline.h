@@ -23,11 +23,11 @@ namespace kv::paxos {
 
 /// The learners and commands that wait for a slot to be chosen.
 struct Waiters {
-  VoterSet seats = 0;          // the voters whose replicas have clients that wait
+  VoterSet voters = 0;         // the voters whose replicas have clients that wait
   std::uint64_t commands = 0;  // in batches; without values from earlier leaders
 
   Waiters& operator+=(const Waiters& more) {
-    seats |= more.seats;
+    voters |= more.voters;
     commands += more.commands;
     return *this;
   }

@@ -9,7 +9,7 @@
 namespace kv::raft {
 
 /// Figure 2, leaders: if a command is received from a client, append an entry to the local log.
-/// RaftStore::request() takes the client's command, and passes it on to the leader.
+/// Only the leader gets here: a follower's RaftStore::request() forwards the command to it.
 Index Raft::propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients) {
   check(leads());
   now_ = now;

@@ -33,7 +33,7 @@ struct Operation {
   bool operator==(const Operation&) const = default;
 };
 
-/// Histories have no other operations.
+/// Histories have no other operations, because the checker needs a model of each verb.
 constexpr bool is_about_one_key(Verb verb) {
   return verb < Verb::batch;
 }

@@ -285,7 +285,7 @@ void Clients::attempt(std::uint32_t number, Client& client) {
   const RequestId id{std::uint64_t{number} << request_client_shift | client.requests};
   ++client.requests;
   client.attempt_open = true;
-  if (world_.noting() && client.command.origin.client.empty()) {
+  if (world_.logs() && client.command.origin.client.empty()) {
     world_.request_names[id.value] = client.op();
   }
   world_.ask(client.node, id, client.command);
@@ -418,7 +418,7 @@ void Clients::end(std::uint32_t number, Client& client, Status status, const std
 /// Logs at the level debug, which triggers ignore. So a scenario's `when event=request` matches
 /// only the arrival of the request at a node.
 void Clients::log_request(const Client& client) {
-  if (!world_.noting()) {
+  if (!world_.logs()) {
     return;
   }
   const Command& command = client.command;
@@ -440,7 +440,7 @@ void Clients::log_request(const Client& client) {
 
 void Clients::log_answer(const Client& client, Status status, const std::string& value) {
   world_.witness(static_cast<std::uint64_t>(status));
-  if (!world_.noting()) {
+  if (!world_.logs()) {
     return;
   }
   const Command& command = client.command;

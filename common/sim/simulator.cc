@@ -457,7 +457,7 @@ void Simulator::step(const Event& event) {
 void Simulator::ask(std::uint32_t index) {
   const Asked& asked = scenario_.asked[index];
   const NodeId node = resolve(asked.who);
-  if (node.value != 0 && world_->noting()) {
+  if (node.value != 0 && world_->logs()) {
     world_->notes().asks(now(), index, node);
   }
   clients_->ask(node, asked);

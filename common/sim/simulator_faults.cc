@@ -46,7 +46,7 @@ void Simulator::begin_fault(std::uint32_t index) {
   }
   active.is_in_force = true;
   log_fault("fault_begins", fault, active);
-  if (world_->noting()) {
+  if (world_->logs()) {
     world_->notes().strikes(now(), index, active.node, true);
   }
   if (!fault.until.empty()) {
@@ -167,7 +167,7 @@ void Simulator::begin_link_fault(std::uint32_t index, Active& active) {
     }
     world_->network.cut(link);
     world_->refuse_redial(link, fault.refusals);
-    if (world_->noting()) {
+    if (world_->logs()) {
       world_->notes().cuts(now(), index, link, true);
     }
   }
@@ -181,7 +181,7 @@ void Simulator::end_fault(std::uint32_t index) {
   }
   active.is_in_force = false;
   log_fault("fault_ends", fault, active);
-  if (world_->noting()) {
+  if (world_->logs()) {
     world_->notes().strikes(now(), index, active.node, false);
   }
   switch (fault.kind) {
@@ -272,7 +272,7 @@ void Simulator::heal_late(const Healing& healing) {
 
 void Simulator::heal_link(const Healing& healing) {
   world_->network.heal(healing.link);
-  if (world_->noting()) {
+  if (world_->logs()) {
     world_->notes().cuts(now(), healing.fault, healing.link, false);
   }
   connect(healing.link.from, healing.link.to);

@@ -52,11 +52,11 @@ void World::send(NodeId from, const Send& send, std::uint64_t connection, const 
   check(send.to.value >= 1 && send.to.value <= last_arrivals_.size());
   const std::uint64_t msg = ++last_msg_;
   ++counts.messages;
-  if (noting()) {
+  if (logs()) {
     trace(from, Level::debug, host::send_line(sender, msg, send));
   }
   Fate fate = network.fate(now_, {from, send.to}, send.message.size());
-  if (noting()) {
+  if (logs()) {
     notes_->departs({.at = now_,
                      .from = from,
                      .to = send.to,

@@ -132,10 +132,10 @@ class World {
   /// Writes a log line that is not part of the fingerprint. Use it for lines that only runs with a
   /// log produce, because logging must not change the fingerprint.
   void trace(NodeId node, Level level, std::string_view fields);
-  bool noting() const { return notes_ != nullptr; }
-  /// A check() fails unless noting() is true.
+  bool logs() const { return notes_ != nullptr; }
+  /// A check() fails unless logs() is true.
   NoteSink& notes() const {
-    check(noting());
+    check(logs());
     return *notes_;
   }
 

@@ -20,7 +20,7 @@ Replied* LearnerReports::replies_for(const BatchId& id, ByteView batch) {
     return nullptr;
   }
   return &replies_.emplace_back(
-      Replied{.boot = id.boot, .number = id.number, .print = hash_of(batch), .replies = {}});
+      Replied{.boot = id.boot, .number = id.number, .batch_hash = hash_of(batch), .replies = {}});
 }
 
 void LearnerReports::send(const SlotLog& log, const AppliedState& state,

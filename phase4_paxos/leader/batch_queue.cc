@@ -70,7 +70,7 @@ BatchQueue::NextValue BatchQueue::take(Instant now, LogTime log_time,
   while (!queue_.empty() && next.value.size() < slot_bytes_) {
     const Queued& queued = queue_.front();
     append_batch(next.value, queued.batch);
-    next.waiters += {.seats = quorums.of(queued.from), .commands = queued.commands};
+    next.waiters += {.voters = quorums.of(queued.from), .commands = queued.commands};
     bytes_ -= queued.batch.size();
     commands_ -= queued.commands;
     queue_.pop_front();

@@ -202,7 +202,7 @@ void ClientFrontend::forward_batches(Instant now, RoleOutput& output) {
   message.append(next.commands);
   bytes_ += message.size() - next.commands.size();
   open_bytes_ += message.size();
-  if (output.notes(Level::debug)) {
+  if (output.logs(Level::debug)) {
     output.log_event(Level::debug, event_of("desk", "forward")
                                        .add("parcel", id.number)
                                        .add("commands", next.command_count)
@@ -228,7 +228,7 @@ void ClientFrontend::ask(Instant now, RoleOutput& output) {
 }
 
 void ClientFrontend::log_reads(const char* event, const char* side, RoleOutput& output) const {
-  if (!asked_ || !output.notes(Level::debug) || leader_.node == self_.value) {
+  if (!asked_ || !output.logs(Level::debug) || leader_.node == self_.value) {
     return;
   }
   for (const auto& read : asked_->reads) {
@@ -321,7 +321,7 @@ void ClientFrontend::on_replied(const Replied& done, RoleOutput& output) {
     return;  // the frontend has given this batch up
   }
   Open& open = open_[done.number - first_];
-  if (!open.message.empty() && !has_hash(batch_of(open.message), done.print)) {
+  if (!open.message.empty() && !has_hash(batch_of(open.message), done.batch_hash)) {
     older_copy_ = true;  // another boot used this number for another batch
     return;
   }

@@ -52,7 +52,7 @@ void add_slots(wire::LogFields& fields, const Accepted& accepted) {
 }
 
 void log_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& output) {
-  if (!output.notes(Level::debug) || leader == self) {
+  if (!output.logs(Level::debug) || leader == self) {
     return;
   }
   for_each_in_batch(batch, [&](const Command& command) {
@@ -61,7 +61,7 @@ void log_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& outpu
 }
 
 void log_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& output) {
-  if (output.notes(Level::debug)) {
+  if (output.logs(Level::debug)) {
     output.log_event(Level::debug, event_of("proposer", "adopt")
                                        .add("slot", adopted.slot.value)
                                        .add("ballot", to_text(ballot))
@@ -71,7 +71,7 @@ void log_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& outp
 }
 
 void log_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& output) {
-  if (!output.notes(Level::debug)) {
+  if (!output.logs(Level::debug)) {
     return;
   }
   const auto add_slot_and_ballot = [&](wire::LogFields& fields) -> wire::LogFields& {
@@ -95,7 +95,7 @@ void log_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& o
 }
 
 void log_accepted(const Accepted& accepted, NodeId from, RoleOutput& output) {
-  if (!accepted.slots.empty() && output.notes(Level::debug)) {
+  if (!accepted.slots.empty() && output.logs(Level::debug)) {
     wire::LogFields fields = event_of("proposer", "accepted");
     fields.add("slot", accepted.slots.back().last.value).add("from", from.value);
     fields.add("first", accepted.slots.front().first.value);
@@ -105,7 +105,7 @@ void log_accepted(const Accepted& accepted, NodeId from, RoleOutput& output) {
 }
 
 void log_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, RoleOutput& output) {
-  if (const Level level = level_of_wait(took); output.notes(level)) {
+  if (const Level level = level_of_wait(took); output.logs(level)) {
     output.log_event(level, event_of("proposer", "chosen")
                                 .add("slot", slot.value)
                                 .add("ballot", to_text(ballot))

@@ -102,7 +102,7 @@ void Acceptor::persist(const Prepare& prepare, RoleOutput& output) const {
   if (durable()) {
     output.record(pack(Promised{prepare.ballot}));
   }
-  if (output.notes(Level::debug)) {
+  if (output.logs(Level::debug)) {
     output.log_event(Level::debug, wire::LogFields{}
                                        .add("role", "acceptor")
                                        .add("event", "promise")
@@ -116,7 +116,7 @@ void Acceptor::persist(const Accept& accept, ByteView record, RoleOutput& output
   if (durable()) {
     output.record(Bytes{record});
   }
-  if (output.notes(Level::debug)) {
+  if (output.logs(Level::debug)) {
     output.log_event(Level::debug, wire::LogFields{}
                                        .add("role", "acceptor")
                                        .add("event", "accept")

@@ -110,7 +110,7 @@ void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
   if (!state_.batches.take(*id)) {
     return;  // an earlier slot had it too
   }
-  const bool notes = output != nullptr && output->notes(Level::debug);
+  const bool notes = output != nullptr && output->logs(Level::debug);
   while (read_command(commands, entry_.command)) {
     state_.machine->apply(entry_, reply_, replied != nullptr || notes ? SIZE_MAX : 0);
     if (output != nullptr && entry_.command.value.size() >= ChangeRecorder::long_value_bytes) {

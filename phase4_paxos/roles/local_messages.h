@@ -175,14 +175,14 @@ struct Replied {
   static constexpr Kind kind = Kind::replied;
   std::uint64_t boot = 0;
   std::uint64_t number = 0;
-  std::uint64_t print = 0;  // hash_of() the batch
+  std::uint64_t batch_hash = 0;  // hash_of() the batch
   std::vector<Reply> replies;
   bool is_early = false;  // it was skipped: see BatchWindows::is_early()
 
   static void fields(auto& self, auto& visit) {
     visit("boot", self.boot);
     visit("number", self.number);
-    visit("print", self.print);
+    visit("print", self.batch_hash);
     visit("replies", self.replies);
     visit("is_early", self.is_early);
   }

@@ -293,7 +293,7 @@ Bytes Proposer::take_commands(Instant now) {
   const bool founds = reconfiguration_.has_change() && configurations().latest().cluster == 0;
   BatchQueue::NextValue next =
       queue_.take(now, learner_.log_time(), reconfiguration_.take_change(), quorums_);
-  next.waiters.seats |= founds ? quorums_.everyone() : 0;
+  next.waiters.voters |= founds ? quorums_.everyone() : 0;
   next_waiters_ = next.waiters;
   return std::move(next.value);
 }
@@ -316,9 +316,9 @@ void Proposer::close_slots_before(Instant now, Slot end, RoleOutput& output) {
     waiters += pipeline_.close_first();
   }
   if (pipeline_.empty() && queue_.empty()) {
-    waiters.seats |= heartbeats_.watchers(now, quorums_);
+    waiters.voters |= heartbeats_.watchers(now, quorums_);
   }
-  heartbeats_.notify_chosen(waiters.seats & ~quorums_.of(self_));
+  heartbeats_.notify_chosen(waiters.voters & ~quorums_.of(self_));
   log_chosen(chosen(), ballot_, acceptors_.heard_at(now), latency, output);
   back_off_.reset();
   if (pipeline_.empty()) {
@@ -520,7 +520,7 @@ void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
   }
   election_.succeed_at(
       now + successor_delay(self_, node, learner_.configurations().nodes(), options_.beat_every));
-  if (output.notes(Level::info)) {
+  if (output.logs(Level::info)) {
     output.log_event(Level::info,
                      event_of("proposer", "leader_given_up").add("leader", node.value).text());
   }
@@ -544,7 +544,7 @@ ProposerView Proposer::view() const {
 }
 
 void Proposer::log_stage(const char* event, const char* why, RoleOutput& output) const {
-  if (!output.notes(Level::info)) {
+  if (!output.logs(Level::info)) {
     return;
   }
   wire::LogFields fields;

@@ -87,9 +87,9 @@ class RoleOutput {
   }
 
   /// Whether the log wants this level. Check it before building a line.
-  bool notes(Level level) const { return level >= log_level_; }
+  bool logs(Level level) const { return level >= log_level_; }
   void log_event(Level level, std::string fields) {
-    if (notes(level)) {
+    if (logs(level)) {
       out_->notes.push_back({level, std::move(fields)});
     }
   }

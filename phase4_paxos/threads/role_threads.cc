@@ -52,7 +52,7 @@ class RoleThreads::RoleThread {
   bool await_role();
   void live();
   bool wait_for_letters(std::vector<Letter>& letters, Instant until);
-  bool step(const std::vector<Letter>& letters, RoleOutput& output, Effects& saying,
+  bool step(const std::vector<Letter>& letters, RoleOutput& output, Effects& effects,
             Instant& until);
 
   RoleThreads& replica_;
@@ -104,7 +104,7 @@ void RoleThreads::RoleThread::begin(Role& role) {
   start_thread();
 }
 
-/// If the role's own thread is collecting, it ends after that.
+/// A thread can't join itself. So if the role's own thread calls this, that thread ends later.
 void RoleThreads::RoleThread::end() {
   {
     const MutexLock lock{mutex_};
@@ -147,17 +147,17 @@ void RoleThreads::RoleThread::wake() {
 // --- on that thread ------------------------------------------------------------------------------
 
 void RoleThreads::RoleThread::live() {
-  Effects saying;  // of the current step
+  Effects effects;  // of the current step
   RoleOutput output{replica_.self(), log_level_};
-  output.begin(saying);
+  output.begin(effects);
   std::vector<Letter> letters;
   Instant until{};  // the role may have work at once
   while (wait_for_letters(letters, until)) {
-    if (!step(letters, output, saying, until)) {
+    if (!step(letters, output, effects, until)) {
       return;
     }
-    replica_.post(saying);
-    if (replica_.news_.load()) {
+    replica_.post(effects);
+    if (replica_.has_effects_.load()) {
       replica_.on_news_();
     }
   }
@@ -183,7 +183,7 @@ bool RoleThreads::RoleThread::wait_for_letters(std::vector<Letter>& letters, Ins
 
 /// False if it was stopped between two messages.
 bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutput& output,
-                                   Effects& saying, Instant& until) {
+                                   Effects& effects, Instant& until) {
   const MutexLock lock{steps_};
   const Instant began = host::run_now();
   // The learner sends these once, and they show that it no longer hangs.
@@ -200,9 +200,9 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
   const host::WorkMeter::Turn metered{meter_, began};
   // What another role records about this message must not reach the disk before this role's record.
   // Changes come before the answers that show them, and log lines before those of their effects.
-  const auto send_to_others = [&] {
-    if (!saying.records.empty() || !saying.changes.empty() || !saying.notes.empty()) {
-      replica_.post(saying);
+  const auto pass_to_other_roles = [&] {
+    if (!effects.records.empty() || !effects.changes.empty() || !effects.notes.empty()) {
+      replica_.post(effects);
     }
     replica_.deliver_local(output);
   };
@@ -211,12 +211,12 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
       return false;
     }
     role_->receive(host::run_now(), letter.from, *letter.message, output);
-    send_to_others();
+    pass_to_other_roles();
     unread_value_bytes_ -= letter.value_bytes();
   }
   if (const Instant now = host::run_now(); now >= role_->wake_at()) {
     role_->tick(now, output);
-    send_to_others();
+    pass_to_other_roles();
   }
   role_->check_invariants();
   until = role_->wake_at();
@@ -246,7 +246,7 @@ void RoleThreads::post(Effects& effects) {
     const MutexLock lock{outbox_mutex_};
     outbox_bytes_ += bytes_of(effects);
     append(outbox_, effects);
-    news_.store(true);
+    has_effects_.store(true);
   }
 }
 
@@ -314,7 +314,7 @@ void RoleThreads::deliver(Part part, Letter letter, WakePolicy wake_policy) {
 void RoleThreads::deliver_home(Letter letter) {
   const MutexLock lock{home_mutex_};
   home_letters_.push_back(std::move(letter));
-  news_.store(true);
+  has_effects_.store(true);
 }
 
 std::vector<RolesApart::Letter> RoleThreads::take_home_letters() {
@@ -323,7 +323,7 @@ std::vector<RolesApart::Letter> RoleThreads::take_home_letters() {
 
 /// The letters are taken first, so the effects that a role posted before a letter precede it.
 void RoleThreads::collect(Instant, Effects& out) {
-  if (!news_.exchange(false)) {
+  if (!has_effects_.exchange(false)) {
     return;
   }
   {
@@ -340,7 +340,7 @@ void RoleThreads::collect(Instant, Effects& out) {
 }
 
 Instant RoleThreads::collect_at() const {
-  return news_.load() ? Instant{} : never;
+  return has_effects_.load() ? Instant{} : never;
 }
 
 /// The snapshot may cover records that are not collected yet. Reading them again changes nothing.

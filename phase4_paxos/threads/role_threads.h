@@ -69,7 +69,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   RoleThread& of(Part part) const { return *threads_[index_of(part)]; }
 
   std::function<void()> on_news_ = [] {};
-  std::atomic<bool> news_{false};  // there may be effects to collect
+  std::atomic<bool> has_effects_{false};  // there may be effects to collect
   std::atomic<bool> leads_{false};
   std::atomic<bool> acceptor_remembers_{false};
   std::atomic<host::WorkMeter::State> learner_state_{};  // at the last look_at_threads()

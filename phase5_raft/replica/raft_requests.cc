@@ -52,7 +52,7 @@ void RaftStore::propose(Instant now, const Command& command, Waiting who, Effect
     proposed_[hash_of_origin(command.origin)] = who.index;
   }
   waiting_.push_back(who);
-  if (noting(Level::debug)) {
+  if (logs(Level::debug)) {
     log_op("propose", who.index, command, out);
   }
 }
@@ -283,7 +283,7 @@ void RaftStore::apply_one(const EntryView& entry, Effects& out) {
   }
   check(read_log_command(entry.payload, entry_));  // The leader validated it before proposing.
   machine_->apply(entry_, reply_, reply_bytes_wanted(entry_.command.origin));
-  if (noting(Level::debug) && now_ != Instant{}) {
+  if (logs(Level::debug) && now_ != Instant{}) {
     log_op("apply", applied_, entry_.command, out);
   }
   if (!proposed_.empty() && !entry_.command.origin.client.empty()) {

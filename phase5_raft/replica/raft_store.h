@@ -179,7 +179,7 @@ class RaftStore final : private StateSnapshots {
   bool anything_waits() const;
   void answer(RequestId id, Status status, const char* why, Effects& out);
   void refuse_as_diverged(RequestId id, Effects& out);
-  bool noting(Level level) const { return level >= options_.log_level; }
+  bool logs(Level level) const { return level >= options_.log_level; }
   void log_op(const char* event, Index index, const Command& command, Effects& out) const;
 
   const NodeId self_;

@@ -55,7 +55,7 @@ Bytes windows_of(const BatchId& id) {
 }
 
 Replied replied(std::uint64_t its_boot, std::uint64_t number, ByteView batch) {
-  return {.boot = its_boot, .number = number, .print = hash_of(batch), .replies = {Reply{}}};
+  return {.boot = its_boot, .number = number, .batch_hash = hash_of(batch), .replies = {Reply{}}};
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ BOOST_AUTO_TEST_CASE(paxos_tells_whether_it_repeated_the_write) {
       const auto sent = paxos::unpack_with_body<paxos::Forward>(said.effects.sends.back().message);
       frontend.on_replied({.boot = 1,
                            .number = number,
-                           .print = hash_of(sent.value().second),
+                           .batch_hash = hash_of(sent.value().second),
                            .replies = std::move(replies)},
                           said.output);
     };

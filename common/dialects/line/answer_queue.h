@@ -51,7 +51,7 @@ class AnswerQueue {
 
   // --- when the next request may begin ---
 
-  /// Call it before each LineConversation::feed(). A new order counts when the queue is empty.
+  /// Call it before a request enters the queue. A new order counts only if the queue is empty.
   void set_order(Service::Order order) { order_ = empty() ? order : order_; }
   /// Answers to changes are short, so more changes may wait. Reads and changes never wait together.
   bool is_full() const {

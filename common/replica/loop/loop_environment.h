@@ -60,8 +60,8 @@ enum class SnapshotEvent : std::uint8_t {
   damaged,  // a recovery skipped a damaged snapshot
 };
 
-/// MainLoop calls the driver only from inside MainLoop's own functions. During such a call, the
-/// driver must not call back into MainLoop.
+/// MainLoop calls the environment only from inside MainLoop's own functions. During such a call,
+/// the environment must not call back into MainLoop.
 class LoopEnvironment {
  public:
   LoopEnvironment() = default;
@@ -78,14 +78,14 @@ class LoopEnvironment {
   }
   /// Logs a line. `fields` are in logfmt.
   virtual void log_event(Level level, std::string_view fields) = 0;
-  /// Sends messages to peers, without a guarantee that they arrive. The driver may move them out of
-  /// `sends`.
+  /// Sends messages to peers, without a guarantee that they arrive. The environment may move them
+  /// out of `sends`.
   virtual void send(std::vector<Send>& sends) = 0;
   /// Answers a request. The core calls this exactly once for each request, and passes that
   /// request's `done`.
   virtual void answer(RequestId id, const Reply& reply, const Service::Done& done) = 0;
-  /// Publishes changes to watchers, just before the answers of the same turn. The driver may move
-  /// them out of `changes`.
+  /// Publishes changes to watchers, just before the answers of the same turn. The environment may
+  /// move them out of `changes`.
   virtual void publish(std::vector<ChangeBatch>& /*changes*/) {}
   /// True if a client has watched for changes of keys since the last call.
   virtual bool is_watched() { return false; }

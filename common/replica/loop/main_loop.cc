@@ -20,36 +20,36 @@ Members* changeable_members_of(Replica& replica) {
   return members != nullptr && members->may_change() ? members : nullptr;
 }
 
-void log_dropped(LoopEnvironment& driver, std::uint64_t messages, const char* why) {
+void log_dropped(LoopEnvironment& environment, std::uint64_t messages, const char* why) {
   if (messages > 0) {
-    driver.log_event(Level::warn, wire::LogFields{}
-                                      .add("event", "dropped_messages")
-                                      .add("count", messages)
-                                      .add("why", why)
-                                      .text());
+    environment.log_event(Level::warn, wire::LogFields{}
+                                           .add("event", "dropped_messages")
+                                           .add("count", messages)
+                                           .add("why", why)
+                                           .text());
   }
 }
 
 }  // namespace
 
 MainLoop::MainLoop(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
-                   LoopEnvironment& driver, const Options& options)
+                   LoopEnvironment& environment, const Options& options)
     : replica_(replica),
       journal_(journal),
-      driver_(driver),
+      environment_(environment),
       options_(options),
       members_(changeable_members_of(replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
-      open_(driver, options.request_timeout, options.window_bytes_min,
+      open_(environment, options.request_timeout, options.window_bytes_min,
             [this](RequestId id, Command&& command) {
               waiting_.resubmit(id, std::move(command), now_);
             }),
       waiting_(open_, {.timeout = options.request_timeout,
                        .turn_requests_max = options.turn_requests_max,
                        .turn_bytes_max = options.turn_bytes_max}),
-      snapshots_(replica, journal, snapshots, driver, options.snapshots),
-      disk_(replica, journal, driver),
-      auditor_(members_ != nullptr ? dynamic_cast<Audited*>(&replica) : nullptr, driver,
+      snapshots_(replica, journal, snapshots, environment, options.snapshots),
+      disk_(replica, journal, environment),
+      auditor_(members_ != nullptr ? dynamic_cast<Audited*>(&replica) : nullptr, environment,
                options_.audit) {
   check(options.self != NodeId{});
   if (options.subscribers != nullptr) {
@@ -63,16 +63,16 @@ MainLoop::MainLoop(Replica& replica, storage::Journal& journal, storage::Snapsho
 }
 
 void MainLoop::start() {
-  now_ = driver_.now();
+  now_ = environment_.now();
   waiting_.start_until(now_ + options_.outage_known_after);
   replica_.start(now_, effects_);
-  driver_.on_call();
+  environment_.on_call();
   report_members();
   auditor_.advance(now_, effects_);
 }
 
 InputUsed MainLoop::turn(TurnInput& input, Pace pace) {
-  now_ = driver_.now();
+  now_ = environment_.now();
   open_.window().advance(now_, replica_.syncs_per_write() * slow_disks_.delay());
   std::size_t message_bytes = take_input(input);
 
@@ -102,7 +102,7 @@ InputUsed MainLoop::turn(TurnInput& input, Pace pace) {
   open_.expire(now_);
   keep_disk();
   if (options_.link_signals) {
-    busy_signals_.end_turn(driver_.now() - now_);
+    busy_signals_.end_turn(environment_.now() - now_);
   }
 
   return {.answered = open_.take_answered(),
@@ -116,7 +116,7 @@ Instant MainLoop::due() const {
   if ((has_messages && !input_paused()) || may_restart_role() || drained()) {
     return now_;
   }
-  const bool awaits_outage = !open_.empty() && driver_.may_be_in_outage();
+  const bool awaits_outage = !open_.empty() && environment_.may_be_in_outage();
   return std::min({stop_by_, open_.due(), waiting_.empty() ? never : waiting_.due(now_, facts()),
                    disk_work_due(), slow_disks_.due(), auditor_.due(),
                    input_paused() ? never : replica_.wake_at(),
@@ -135,7 +135,7 @@ std::size_t MainLoop::take_input(TurnInput& input) {
   if (input.stopping && !stopping()) {
     stop_by_ = now_ + options_.drain_timeout;
   }
-  log_dropped(driver_, input.messages_dropped,
+  log_dropped(environment_, input.messages_dropped,
               "this replica is behind: its queue of messages from peers is full, so new messages "
               "are dropped. If this repeats, check this machine's processor load and disk");
   if (input.has_refused_requests) {
@@ -147,7 +147,7 @@ std::size_t MainLoop::take_input(TurnInput& input) {
   for (PeerMessage& message : input.messages) {
     busy_signals_.on_message(message);
     if (take_host_message(message)) {
-      driver_.on_message(message);
+      environment_.on_message(message);
       used_bytes += message.bytes.size();
     } else {
       messages_.push_back(std::move(message));
@@ -170,16 +170,16 @@ std::size_t MainLoop::deliver_messages() {
   }
   for (; !own_messages_.empty(); own_messages_.pop_front()) {
     replica_.receive(now_, options_.self, own_messages_.front(), effects_);
-    driver_.on_call();
+    environment_.on_call();
   }
   std::uint64_t dropped = 0;
   std::size_t used_bytes = 0;
   for (std::size_t bytes = 0; !messages_.empty() && bytes < options_.turn_bytes_max;) {
     const PeerMessage& message = messages_.front();
     if (!keeper_ || keeper_->admit(now_, message.bytes)) {
-      driver_.on_message(message);
+      environment_.on_message(message);
       replica_.receive(now_, message.from, message.bytes, effects_);
-      driver_.on_call();
+      environment_.on_call();
     } else {
       ++dropped;
     }
@@ -188,7 +188,7 @@ std::size_t MainLoop::deliver_messages() {
     messages_.pop_front();
   }
   log_dropped(
-      driver_, dropped,
+      environment_, dropped,
       "disk space is short, so writes from peers are dropped until a snapshot has freed space");
   return used_bytes;
 }
@@ -199,15 +199,15 @@ void MainLoop::end_start() {
   const auto is_no_member = [this] {
     return members_ != nullptr && members_->members().handshake.state == DiskMemberState::waiting;
   };
-  if (waiting_.is_starting(now_) &&
-      (!driver_.may_be_in_outage() || stopping() || is_no_member() || driver_.outage().why)) {
+  if (waiting_.is_starting(now_) && (!environment_.may_be_in_outage() || stopping() ||
+                                     is_no_member() || environment_.outage().why)) {
     waiting_.start_until(now_);
   }
 }
 
 HostFacts MainLoop::facts() const {
   return {.is_paused = input_paused() || auditor_.holds_requests(),
-          .is_starting = waiting_.is_starting(now_) && driver_.may_be_in_outage(),
+          .is_starting = waiting_.is_starting(now_) && environment_.may_be_in_outage(),
           .awaits_founders = members_ != nullptr && members_->awaits_feature_level(),
           .space = disk_.space(),
           .disk_holds_writes = keeper_ && keeper_->holds_writes(),
@@ -221,14 +221,14 @@ void MainLoop::serve_requests() {
     return;
   }
   const std::optional<Footprint> footprint = replica_.footprint();
-  Stamp stamp =
-      driver_.stamp(feature_level(), footprint ? std::optional{footprint->time_ms} : std::nullopt);
+  Stamp stamp = environment_.stamp(feature_level(),
+                                   footprint ? std::optional{footprint->time_ms} : std::nullopt);
   stamp.feature_level = feature_level();
   HostFacts host = facts();
   host.knows_time = stamp.now_ms != Stamp::time_unknown;
   // In a new cluster, commands wait until its first members (the founders) have agreed on the
-  // feature level, because that level goes into each command's stamp. If the driver provides no
-  // stamp, there is nothing to wait for.
+  // feature level, because that level goes into each command's stamp. If the environment provides
+  // no stamp, there is nothing to wait for.
   host.awaits_founders = host.awaits_founders && stamp.now_ms != 0;
   bool is_first = true;
   const auto on_leave = [&](WaitingRequest& request, Admission admission) {
@@ -250,12 +250,12 @@ void MainLoop::deliver_request(WaitingRequest& request, const Stamp& stamp) {
     request.command.stamp = stamp;
   }
   if (is_group(request.command.verb)) {
-    driver_.on_group(request.command, open_.requesters_of(request.id));
+    environment_.on_group(request.command, open_.requesters_of(request.id));
   } else {
-    driver_.on_request(request);
+    environment_.on_request(request);
   }
   if (request.change) {
-    // If the members are fixed, the driver has already refused any request to change them.
+    // If the members are fixed, the environment has already refused any request to change them.
     check(members_ != nullptr);
     members_->change_members(now_, request.id, *request.change, effects_);
   } else {
@@ -265,7 +265,7 @@ void MainLoop::deliver_request(WaitingRequest& request, const Stamp& stamp) {
     replica_.request(now_, request.id, request.command, effects_);
     open_.keep_for_resubmission(request.id, std::move(request.command));
   }
-  driver_.on_call();
+  environment_.on_call();
 }
 
 void MainLoop::refuse_request(const WaitingRequest& request, Admission::Reason reason) {
@@ -296,7 +296,7 @@ void MainLoop::refuse_request(const WaitingRequest& request, Admission::Reason r
 }
 
 void MainLoop::tick_if_due() {
-  now_ = driver_.now();
+  now_ = environment_.now();
   deliver_busy_signals();
   deliver_tick();
 }
@@ -304,7 +304,7 @@ void MainLoop::tick_if_due() {
 void MainLoop::deliver_tick() {
   if (!input_paused() && now_ >= replica_.wake_at()) {
     replica_.tick(now_, effects_);
-    driver_.on_call();
+    environment_.on_call();
   }
 }
 
@@ -315,10 +315,10 @@ void MainLoop::deliver_tick() {
 void MainLoop::apply_effects() {
   report_members();
   for (const LogEvent& note : effects_.notes) {
-    driver_.log_event(note.level, note.fields);
+    environment_.log_event(note.level, note.fields);
   }
   waiting_.take_reservations(effects_.changes, now_);
-  driver_.on_effects(effects_);
+  environment_.on_effects(effects_);
   for (const Bytes& record : effects_.records) {
     snapshots_.count_record(record);
   }
@@ -359,12 +359,12 @@ void MainLoop::apply_effects() {
   release_durable();  // sends them at once if all records are durable already
 }
 
-/// Reports a new member list to the driver, before any message goes to a new member.
+/// Reports a new member list to the environment, before any message goes to a new member.
 void MainLoop::report_members() {
   if (members_ != nullptr && reported_members_version_ != members_->members_version()) {
     reported_members_version_ = members_->members_version();
     const MemberList list = members_->members();
-    driver_.meet(list);
+    environment_.meet(list);
     if (subscribers_) {
       subscribers_->meet(list);
     }
@@ -376,7 +376,7 @@ void MainLoop::report_members() {
 /// of clients that watch keys at this follower. So while such clients exist, the follower asks the
 /// leader to announce each commit at once.
 void MainLoop::announce_watchers() {
-  if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
+  if (members_ == nullptr || now_ < announces_watchers_at_ || !environment_.is_watched()) {
     return;
   }
   announces_watchers_at_ = now_ + wire::watched_for / 4;
@@ -393,7 +393,7 @@ void MainLoop::send_to_peers(const Bytes& signal) {
 }
 
 /// Sends the peers this replica's numbers of pub/sub subscribers. These messages go straight to the
-/// driver, and the Replica never sees them.
+/// environment, and the Replica never sees them.
 void MainLoop::exchange_subscribers() {
   if (!subscribers_) {
     return;
@@ -423,7 +423,7 @@ void MainLoop::release_durable() {
 void MainLoop::release_answers(std::vector<ChangeBatch>& changes,
                                const std::vector<Answer>& answers) {
   if (!changes.empty()) {
-    driver_.publish(changes);
+    environment_.publish(changes);
   }
   for (const Answer& answer : answers) {
     open_.answer(answer.request, answer.reply);
@@ -440,16 +440,16 @@ void MainLoop::send_messages(std::vector<Send>& sends) {
     return own;
   });
   if (!sends.empty()) {
-    driver_.send(sends);
+    environment_.send(sends);
   }
 }
 
 /// Logs a long wait. `quintet trace` uses these lines to explain slow operations.
 void MainLoop::log_if_slow(std::string_view event, Instant since) {
-  const Duration took = driver_.now() - since;
+  const Duration took = environment_.now() - since;
   if (took >= slow_wait_min) {
-    driver_.log_event(Level::info,
-                      wire::LogFields{}.add("event", event).add("us", took.count()).text());
+    environment_.log_event(Level::info,
+                           wire::LogFields{}.add("event", event).add("us", took.count()).text());
   }
 }
 

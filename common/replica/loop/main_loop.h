@@ -97,7 +97,7 @@ class MainLoop {
 
   /// All arguments except `options` must outlive the core.
   MainLoop(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
-           LoopEnvironment& driver, const Options& options);
+           LoopEnvironment& environment, const Options& options);
 
   /// Loads the newest intact snapshot and the later records into the Replica. Fails if acknowledged
   /// records may be lost.
@@ -111,7 +111,7 @@ class MainLoop {
   /// be in the past.
   Instant due() const;
 
-  // release_durable() and tick_if_due() are part of every turn. A driver may also call them
+  // release_durable() and tick_if_due() are part of every turn. An environment may also call them
   // earlier, to vary the order.
 
   /// Sends the messages and answers whose records have become durable.
@@ -222,7 +222,7 @@ class MainLoop {
 
   Replica& replica_;
   storage::Journal& journal_;
-  LoopEnvironment& driver_;
+  LoopEnvironment& environment_;
   const Options options_;
   Members* const members_;
   Roles* const roles_;
@@ -240,7 +240,7 @@ class MainLoop {
   Instant now_{};  // the time at which the current turn began
   Instant stop_by_ = never;
   Instant announces_watchers_at_{};
-  /// The version of the member list that the driver last received.
+  /// The version of the member list that the environment last received.
   std::optional<std::uint64_t> reported_members_version_;
   std::deque<Bytes> own_messages_;  // messages from the Replica to itself
   std::deque<PeerMessage> messages_;

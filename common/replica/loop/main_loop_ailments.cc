@@ -59,7 +59,7 @@ void MainLoop::deliver_busy_signals() {
   const std::uint64_t durable = journal_.durable_records();
   for (const PeerMessage& signal : busy_signals_.take(durable, durable < journal_.next_record())) {
     replica_.receive(now_, signal.from, signal.bytes, effects_);
-    driver_.on_call();
+    environment_.on_call();
   }
 }
 

@@ -29,7 +29,7 @@ Result<MainLoop::Recovery> MainLoop::recover() {
   }
   const auto read = journal_.recover(*from, [this](ByteView record) {
     snapshots_.count_record(record);
-    driver_.on_recovered(record);
+    environment_.on_recovered(record);
     replica_.recover(record);
   });
   // Remove an unfinished snapshot only if the whole journal could be read. That is also the case if
@@ -52,7 +52,7 @@ Result<MainLoop::Recovery> MainLoop::recover() {
 }
 
 void MainLoop::forget_spare_copy(const std::string& why) {
-  driver_.log_event(
+  environment_.log_event(
       Level::error,
       wire::LogFields{}
           .add("event", "spare_copy_damaged")
@@ -70,9 +70,9 @@ void MainLoop::forget_spare_copy(const std::string& why) {
 /// checks that it still has all records since that older snapshot.
 Result<std::uint64_t> MainLoop::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
   return snapshot_files().restore(on_chunk, [this](const std::string& why) {
-    driver_.log_event(Level::error,
-                      wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
-    driver_.on_snapshot(SnapshotEvent::damaged);
+    environment_.log_event(
+        Level::error, wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
+    environment_.on_snapshot(SnapshotEvent::damaged);
   });
 }
 
@@ -84,7 +84,7 @@ void MainLoop::kill_role(const std::string& role, bool by_chance) {
   roles_->kill_role(role);
   wire::LogFields fields;
   fields.add("event", "role_died").add("role", role);
-  driver_.log_event(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
+  environment_.log_event(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
 }
 
 void MainLoop::revive_role(const std::string& role) {
@@ -117,27 +117,27 @@ bool MainLoop::may_restart_role() const {
 
 void MainLoop::restart_role(const std::string& role) {
   check(roles_ != nullptr);
-  const Instant begun = driver_.now();
+  const Instant begun = environment_.now();
   const auto restore = [&](ByteView chunk) { roles_->restore_role(role, chunk); };
   const auto recover = [&](ByteView record) { roles_->recover_role(role, record); };
   const Result<std::uint64_t> from = restore_snapshot(restore);
   if (const auto read = from ? journal_.read(*from, recover) : Result<>{from.error()}; !read) {
     // A role that can't read its records must not run, because it could break its earlier promises.
-    return driver_.fail(read.error().message);
+    return environment_.fail(read.error().message);
   }
   if (keeper_) {
     keeper_->count_replay();
   }
-  now_ = driver_.now();
+  now_ = environment_.now();
   roles_->start_role(role, now_, effects_);
-  driver_.on_call();
-  driver_.log_event(Level::warn, wire::LogFields{}
-                                     .add("event", "role_born")
-                                     .add("role", role)
-                                     .add("snapshot_record", *from)
-                                     .add("records", journal_.next_record() - *from)
-                                     .add("us", (now_ - begun).count())
-                                     .text());
+  environment_.on_call();
+  environment_.log_event(Level::warn, wire::LogFields{}
+                                          .add("event", "role_born")
+                                          .add("role", role)
+                                          .add("snapshot_record", *from)
+                                          .add("records", journal_.next_record() - *from)
+                                          .add("us", (now_ - begun).count())
+                                          .text());
 }
 
 }  // namespace kv::host

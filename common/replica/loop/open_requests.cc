@@ -85,7 +85,7 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
 }
 
 void OpenRequests::refuse_as_late(const WaitingRequest& request) {
-  const Outage outage = driver_.outage();
+  const Outage outage = environment_.outage();
   refuse(request, why_too_busy + (outage.why ? "; " + *outage.why : ""));
 }
 
@@ -227,7 +227,7 @@ void OpenRequests::send_answer(RequestId id, const Reply& reply, const Service::
   check(size_ > 0);  // each request is answered once
   --size_;
   ++answered_;
-  driver_.answer(id, reply, done);
+  environment_.answer(id, reply, done);
 }
 
 /// Returns `reply` with the outage's reason added. Returns nothing unless a read or write has
@@ -239,7 +239,7 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
   if (!failed || request.kind == Kind::other) {
     return std::nullopt;
   }
-  const Outage outage = driver_.outage();
+  const Outage outage = environment_.outage();
   if (!outage.why) {
     return std::nullopt;
   }
@@ -260,7 +260,7 @@ void OpenRequests::abandon_resignation() {
 }
 
 void OpenRequests::check_outage(std::optional<std::string_view> refusal) {
-  outage_ = !open_.empty() && driver_.may_be_in_outage() ? driver_.outage() : Outage{};
+  outage_ = !open_.empty() && environment_.may_be_in_outage() ? environment_.outage() : Outage{};
   if (refusal) {
     outage_ = {.why = std::string{*refusal}, .refuses = true};
   }

@@ -39,10 +39,10 @@ class OpenRequests {
   /// did not fit into the reply to its group comes back too, without a stamp.
   using OnReturn = std::function<void(RequestId, Command&&)>;
 
-  /// `timeout` counts from a request's submission. `driver` must outlive this object.
-  OpenRequests(LoopEnvironment& driver, Duration timeout, std::size_t window_bytes_min,
+  /// `timeout` counts from a request's submission. `environment` must outlive this object.
+  OpenRequests(LoopEnvironment& environment, Duration timeout, std::size_t window_bytes_min,
                OnReturn on_return)
-      : driver_(driver),
+      : environment_(environment),
         timeout_(timeout),
         on_return_(std::move(on_return)),
         window_(timeout, window_bytes_min) {}
@@ -135,7 +135,7 @@ class OpenRequests {
   Open& open_single(const Open& group, Requester& requester);
   std::optional<Reply> with_outage_reason(const Open& request, const Reply& reply) const;
 
-  LoopEnvironment& driver_;
+  LoopEnvironment& environment_;
   const Duration timeout_;
   const OnReturn on_return_;
   Table open_;

@@ -8,12 +8,12 @@
 namespace kv::host {
 
 SnapshotTaker::SnapshotTaker(Replica& replica, storage::Journal& journal,
-                             storage::SnapshotWriter& writer, LoopEnvironment& driver,
+                             storage::SnapshotWriter& writer, LoopEnvironment& environment,
                              Options options)
     : replica_(replica),
       journal_(journal),
       writer_(writer),
-      driver_(driver),
+      environment_(environment),
       options_(std::move(options)) {}
 
 void SnapshotTaker::advance(Instant now, bool may_begin) {
@@ -69,21 +69,21 @@ void SnapshotTaker::begin(Instant now) {
 }
 
 void SnapshotTaker::defer(Instant now) {
-  driver_.on_snapshot(SnapshotEvent::deferred);
+  environment_.on_snapshot(SnapshotEvent::deferred);
   not_before_ = now + options_.ask_again;
   const Instant since = deferred_since_.value_or(now);
   const bool late = now - since >= options_.late;
   deferred_since_ = late ? now : since;
   if (late) {
-    driver_.log_event(Level::warn,
-                      wire::LogFields{}
-                          .add("event", "snapshot_late")
-                          .add("bytes", growth().disk_bytes)
-                          .add("why",
-                               "a snapshot is due, but the protocol can't begin it yet, so "
-                               "the journal keeps growing. If this lasts, look for a "
-                               "replica or a role that is down: `quintet ctl status`")
-                          .text());
+    environment_.log_event(Level::warn,
+                           wire::LogFields{}
+                               .add("event", "snapshot_late")
+                               .add("bytes", growth().disk_bytes)
+                               .add("why",
+                                    "a snapshot is due, but the protocol can't begin it yet, so "
+                                    "the journal keeps growing. If this lasts, look for a "
+                                    "replica or a role that is down: `quintet ctl status`")
+                               .text());
   }
 }
 
@@ -105,17 +105,17 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
     not_before_ = now + (options_.is_due ? options_.retry : double_pause(snapshot_pause_));
   } else {
     snapshot_pause_ = {};
-    driver_.on_snapshot(SnapshotEvent::taken);
+    environment_.on_snapshot(SnapshotEvent::taken);
   }
   // One snapshot may fail for lack of space that the disk had reported as free. The DiskKeeper then
   // frees space, and tries again. So that failure is not logged as an error.
   const bool is_usual = refusals_ == 1 && !options_.is_due;
-  driver_.log_event(failed_ && !is_usual ? Level::error : Level::info,
-                    wire::LogFields{}
-                        .add("event", failed_ ? "no_snapshot" : "snapshot")
-                        .add("record", record_)
-                        .add("why", failed_ ? outcome.error().message : "done")
-                        .text());
+  environment_.log_event(failed_ && !is_usual ? Level::error : Level::info,
+                         wire::LogFields{}
+                             .add("event", failed_ ? "no_snapshot" : "snapshot")
+                             .add("record", record_)
+                             .add("why", failed_ ? outcome.error().message : "done")
+                             .text());
 }
 
 void SnapshotTaker::drop() {
@@ -128,7 +128,7 @@ void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
   is_in_doubt_ = writer_.files().is_in_doubt();
   const auto log_why = [this](Level level, const char* event, std::string_view why) {
-    driver_.log_event(level, wire::LogFields{}.add("event", event).add("why", why).text());
+    environment_.log_event(level, wire::LogFields{}.add("event", event).add("why", why).text());
   };
   if (!outcome) {
     drops_from_ = now + double_pause(drop_pause_);

@@ -36,7 +36,7 @@ class SnapshotTaker {
 
   /// All arguments except `options` must outlive this object.
   SnapshotTaker(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& writer,
-                LoopEnvironment& driver, Options options);
+                LoopEnvironment& environment, Options options);
 
   /// Call count_record() for each record that is recovered or appended. Call count_chunk() for each
   /// snapshot chunk that is restored.
@@ -91,7 +91,7 @@ class SnapshotTaker {
   Replica& replica_;
   storage::Journal& journal_;
   storage::SnapshotWriter& writer_;
-  LoopEnvironment& driver_;
+  LoopEnvironment& environment_;
   const Options options_;
   Stage stage_ = Stage::idle;
   std::uint64_t record_ = 0;  // the first record that the snapshot does not cover

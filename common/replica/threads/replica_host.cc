@@ -67,24 +67,24 @@ Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica>
   if (options.anchors_directory && dynamic_cast<SystemDisk*>(&disk) != nullptr) {
     options.directory = anchored(options.directory);
   }
-  std::unique_ptr<TurnRunner> driver;
+  std::unique_ptr<TurnRunner> runner;
   const auto started = try_start([&]() -> Result<> {
     // `::new` bypasses the class's own operator delete, so that the global one frees the memory if
     // the constructor throws.
-    driver.reset(::new TurnRunner{std::move(replica), transport, log, std::move(options)});
-    if (auto prepared = driver->prepare_failures(); !prepared) {
+    runner.reset(::new TurnRunner{std::move(replica), transport, log, std::move(options)});
+    if (auto prepared = runner->prepare_failures(); !prepared) {
       return prepared;
     }
-    if (auto recovered = driver->recover(disk); !recovered) {
+    if (auto recovered = runner->recover(disk); !recovered) {
       return recovered;
     }
-    driver->start();
+    runner->start();
     return {};
   });
   if (!started) {
     return started.error();
   }
-  return std::unique_ptr<ReplicaHost>{std::move(driver)};
+  return std::unique_ptr<ReplicaHost>{std::move(runner)};
 }
 
 // --- start and stop ------------------------------------------------------------------------------
@@ -159,10 +159,10 @@ Result<> ReplicaHost::TurnRunner::recover(Disk& disk) {
   if (auto opened = open_directory(disk); !opened) {
     return opened;
   }
-  LoopEnvironment& driver = *this;
-  core_ = std::make_unique<MainLoop>(*replica_, *journal_, *snapshot_writer_, driver,
+  LoopEnvironment& environment = *this;
+  loop_ = std::make_unique<MainLoop>(*replica_, *journal_, *snapshot_writer_, environment,
                                      core_options(disk));
-  const auto recovery = core_->recover();
+  const auto recovery = loop_->recover();
   if (!recovery) {
     return recovery.error();
   }
@@ -193,7 +193,7 @@ void ReplicaHost::TurnRunner::start() {
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
   // The core starts before the transport, because both ends of a new connection first send their
   // cluster's ID, which the transport gets from the core.
-  core_->start();
+  loop_->start();
   thread_ = std::thread{[this] {
     name_this_thread("protocol");
     run();
@@ -213,9 +213,9 @@ ReplicaHost::TurnRunner::~TurnRunner() {
   stop();
 }
 
-void ReplicaHost::TurnRunner::operator delete(TurnRunner* driver, std::destroying_delete_t) {
-  if (driver->home_.is_this()) {
-    ::delete driver;
+void ReplicaHost::TurnRunner::operator delete(TurnRunner* runner, std::destroying_delete_t) {
+  if (runner->home_.is_this()) {
+    ::delete runner;
   }
 }
 
@@ -292,7 +292,7 @@ void ReplicaHost::TurnRunner::change_members(const MemberChange& change, Done do
   if (refuse_if_forked(done)) {
     return;
   }
-  if (core_->members() == nullptr) {
+  if (loop_->members() == nullptr) {
     return refuse(done,
                   {.status = Status::bad_request,
                    .why = "the members of this cluster cannot change: they are fixed by --peers"});

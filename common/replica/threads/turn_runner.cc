@@ -76,7 +76,7 @@ bool ReplicaHost::TurnRunner::is_in_callback() const {
 
 // --- clients' commands ---------------------------------------------------------------------------
 
-/// submit() and gather() are this function. They differ only in `wake`.
+/// submit() and gather() call this function. They differ only in `wake`.
 void ReplicaHost::TurnRunner::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
   if (refuse_if_forked(done)) {
     return;
@@ -116,13 +116,13 @@ void ReplicaHost::TurnRunner::run() {
     inbox_.wait_for_work(input_);
     turn(MainLoop::Pace::any);
   }
-  core_->expire_all_requests();
+  loop_->expire_all_requests();
   serve_role_requests();
   metrics_.log_stop();
 }
 
 void ReplicaHost::TurnRunner::serve_role_requests() {
-  roles_.serve_requests(*core_, std::bind_front(&TurnRunner::call, this));
+  roles_.serve_requests(*loop_, std::bind_front(&TurnRunner::call, this));
 }
 
 /// The thread that received `messages` calls this. That thread runs the turn, unless another thread
@@ -175,14 +175,14 @@ void ReplicaHost::TurnRunner::turn(MainLoop::Pace pace) {
   // Only the host's own thread (Pace::any) may stop a role. Any other thread that runs a turn might
   // belong to that very role, and a thread can't wait for its own end.
   if (pace == MainLoop::Pace::any && !input_.stopping) {
-    roles_.inject_failures(*core_);
+    roles_.inject_failures(*loop_);
   }
   if (pace == MainLoop::Pace::any && roles_.has_requests()) {
     serve_role_requests();
   }
   metrics_.begin_turn(input_);
 
-  const InputUsed used = core_->turn(input_, pace);
+  const InputUsed used = loop_->turn(input_, pace);
   flush_sends();
   inbox_.release_budget(used);
 
@@ -199,21 +199,20 @@ void ReplicaHost::TurnRunner::turn(MainLoop::Pace pace) {
 }
 
 Instant ReplicaHost::TurnRunner::due() const {
-  const Instant failure = core_->stopping() ? never : roles_.failures_due();
+  const Instant failure = loop_->stopping() ? never : roles_.failures_due();
   return is_done() || roles_.has_requests() ? Instant{}
-                                            : std::min({core_->due(), failure, metrics_.due()});
+                                            : std::min({loop_->due(), failure, metrics_.due()});
 }
 
 /// True if the host may stop now. After a disk failure, the host does not wait for open requests.
 bool ReplicaHost::TurnRunner::is_done() const {
   const auto only_probes_wait = [this] {
-    return core_->requests_open() <= probes_open_ && core_->batches_withheld() == 0;
+    return loop_->requests_open() <= probes_open_ && loop_->batches_withheld() == 0;
   };
-  return core_->drained() || (core_->stopping() && (has_failed_ || only_probes_wait()));
+  return loop_->drained() || (loop_->stopping() && (has_failed_ || only_probes_wait()));
 }
 
-// --- the LoopEnvironment interface
-// --------------------------------------------------------------------
+// --- the LoopEnvironment interface ---------------------------------------------------------------
 
 void ReplicaHost::TurnRunner::send(std::vector<Send>& sends) {
   metrics_.on_sends(sends, next_msg_);
@@ -273,11 +272,11 @@ void ReplicaHost::TurnRunner::fail(const std::string& why) {
 /// Copies the state that other threads read.
 void ReplicaHost::TurnRunner::publish_state(Instant now) {
   ReplicaCounts& counts = metrics_.counts();
-  counts.requests_open.set(core_->requests_open());
-  counts.requests_waiting.set(core_->requests_waiting());
-  counts.writes_overloaded.set(core_->writes_overloaded());
-  counts.batches_withheld.set(core_->batches_withheld());
-  const Ailments ailments = core_->ailments();
+  counts.requests_open.set(loop_->requests_open());
+  counts.requests_waiting.set(loop_->requests_waiting());
+  counts.writes_overloaded.set(loop_->writes_overloaded());
+  counts.batches_withheld.set(loop_->batches_withheld());
+  const Ailments ailments = loop_->ailments();
   published_.set_ailments(ailments);
   bool serving = !ailments.why_distrusted;
   if (serving && options_.serving) {
@@ -286,14 +285,14 @@ void ReplicaHost::TurnRunner::publish_state(Instant now) {
   if (serving != published_.serving.load(std::memory_order_relaxed)) {
     published_.serving.store(serving, std::memory_order_relaxed);
   }
-  if (const bool groups = core_->takes_groups();
+  if (const bool groups = loop_->takes_groups();
       groups != published_.makes_groups.load(std::memory_order_relaxed)) {
     inbox_.allow_groups(groups);
     published_.makes_groups.store(groups, std::memory_order_relaxed);
   }
-  if (const FeatureLevel level = core_->feature_level(); level != published_.store_level) {
+  if (const FeatureLevel level = loop_->feature_level(); level != published_.store_level) {
     published_.store_level = level;
-    published_.order = core_->order();
+    published_.order = loop_->order();
   }
   refresh_gauges_and_members(now);
 }
@@ -308,8 +307,8 @@ void ReplicaHost::TurnRunner::refresh_gauges_and_members(Instant now) {
   }
   if (is_due) {
     refresh_due_ = now + refresh_interval;
-    if (core_->members() != nullptr) {
-      published_.set_members(core_->members()->members());
+    if (loop_->members() != nullptr) {
+      published_.set_members(loop_->members()->members());
     }
   }
 }

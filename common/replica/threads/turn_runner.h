@@ -32,7 +32,7 @@ class ReplicaHost::TurnRunner final : public ReplicaHost, private LoopEnvironmen
   ~TurnRunner() override;
   /// Skips the destructor in a forked child. There, the destructors of this object's fields would
   /// wait for threads that exist only in the parent.
-  static void operator delete(TurnRunner* driver, std::destroying_delete_t);
+  static void operator delete(TurnRunner* runner, std::destroying_delete_t);
 
   Result<> prepare_failures() { return roles_.plan_failures(*replica_); }
   Result<> recover(Disk& disk);
@@ -148,7 +148,7 @@ class ReplicaHost::TurnRunner final : public ReplicaHost, private LoopEnvironmen
 
   // Only the thread that currently runs the host's loop (the worker of ReplicaInbox) uses these.
   HostMetrics metrics_;
-  std::unique_ptr<MainLoop> core_;
+  std::unique_ptr<MainLoop> loop_;
   TurnInput input_;
   std::vector<Send> outgoing_;  // the messages that flush_sends() has yet to send
   std::uint64_t next_msg_ = 0;

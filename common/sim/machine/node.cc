@@ -397,7 +397,7 @@ void Node::log_named_event(Level level, std::string_view event, std::string_view
 // --- traces and checks ---------------------------------------------------------------------------
 
 void Node::on_message(const host::PeerMessage& message) {
-  if (world_.noting() && !process_->struck && message.msg != link_signal_msg) {
+  if (world_.logs() && !process_->struck && message.msg != link_signal_msg) {
     world_.notes().arrives(world_.now(), self_, message.msg);
     world_.trace(
         self_, Level::debug,
@@ -418,7 +418,7 @@ void Node::on_group(const Command& group, std::span<const host::Requester> reque
 }
 
 void Node::trace_request(RequestId id, const Command& command) {
-  if (world_.noting() && !process_->struck) {
+  if (world_.logs() && !process_->struck) {
     std::string& op = process_->ops[id.value];
     wire::append_origin(op, command.origin);
     if (const auto name = world_.request_names.extract(id.value)) {
@@ -447,7 +447,7 @@ void Node::on_effects(const Effects& effects) {
   std::uint64_t number = process_->journal->next_record();
   for (const Bytes& record : effects.records) {
     ledger_.on_appended(record);
-    if (world_.noting()) {
+    if (world_.logs()) {
       world_.notes().records(world_.now(), self_, number++, record);
     }
   }

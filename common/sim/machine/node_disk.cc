@@ -232,7 +232,7 @@ void Node::sync_records() {
     ++world_.counts.syncs;
     world_.counts.records += journal.durable_records() - before;
     log_writes();
-    if (world_.noting()) {
+    if (world_.logs()) {
       world_.trace(self_, Level::debug,
                    "event=sync records=" + std::to_string(journal.durable_records() - before));
     }
@@ -244,7 +244,7 @@ void Node::sync_records() {
 }
 
 void Node::log_writes() const {
-  if (world_.noting()) {
+  if (world_.logs()) {
     const std::uint64_t synced = process_->journal->durable_records();
     world_.notes().writes(world_.now(), self_, synced + process_->journal->batch_records(), synced);
   }

@@ -49,7 +49,7 @@ void Auditor::advance(Instant now, Effects& out) {
   if (delivered_verdict_ != verdict() && (audit_->is_active() || distrusts_data())) {
     delivered_verdict_ = verdict();
     audited_->on_verdict(now, verdict(), out);
-    driver_.on_call();
+    environment_.on_call();
   }
 }
 
@@ -64,10 +64,10 @@ void Auditor::store(const AuditMarks& marks) {
   if (stored) {
     stored_marks_ = marks;
   } else if (!marks_have_failed_) {
-    driver_.log_event(Level::error, wire::LogFields{}
-                                        .add("event", "mark_not_stored")
-                                        .add("why", stored.error().message)
-                                        .text());
+    environment_.log_event(Level::error, wire::LogFields{}
+                                             .add("event", "mark_not_stored")
+                                             .add("why", stored.error().message)
+                                             .text());
   }
   marks_have_failed_ = !stored;
 }

@@ -27,8 +27,8 @@ class Auditor {
   };
 
   /// `audited` may be null. All arguments must outlive the auditor.
-  Auditor(Audited* audited, LoopEnvironment& driver, const Options& options)
-      : audited_(audited), driver_(driver), options_(options) {}
+  Auditor(Audited* audited, LoopEnvironment& environment, const Options& options)
+      : audited_(audited), environment_(environment), options_(options) {}
   Auditor(Audited*, LoopEnvironment&, Options&&) = delete;
 
   /// Reads the findings that were stored on the disk before this start. Call this function before
@@ -53,7 +53,7 @@ class Auditor {
   void store(const AuditMarks& marks);
 
   Audited* const audited_;
-  LoopEnvironment& driver_;
+  LoopEnvironment& environment_;
   const Options& options_;
   std::optional<DataAudit> audit_;
   std::optional<DataVerdict> delivered_verdict_;  // the verdict that the Replica last received

@@ -32,15 +32,15 @@ void DiskWatch::update(const VolumeNeed& need) {
     return;
   }
   replica_.set_has_space(has_space);
-  driver_.on_call();
+  environment_.on_call();
   const std::string why =
       has_space ? "the disk has space again, so writes are accepted again"
                 : why_no_space(need) + ". Writes are refused until the disk has space again";
-  driver_.log_event(has_space ? Level::info : Level::error,
-                    wire::LogFields{}
-                        .add("event", has_space ? "disk_has_room" : "disk_full")
-                        .add("why", why)
-                        .text());
+  environment_.log_event(has_space ? Level::info : Level::error,
+                         wire::LogFields{}
+                             .add("event", has_space ? "disk_has_room" : "disk_full")
+                             .add("why", why)
+                             .text());
 }
 
 void DiskWatch::warn_of_small_volume(const VolumeNeed& need) {
@@ -48,7 +48,7 @@ void DiskWatch::warn_of_small_volume(const VolumeNeed& need) {
     return;
   }
   warned_need_bytes_ = need.bytes;
-  driver_.log_event(
+  environment_.log_event(
       Level::warn,
       wire::LogFields{}
           .add("event", "disk_too_small")

@@ -18,8 +18,8 @@ class DiskWatch {
   using Space = storage::Journal::Space;
 
   /// All arguments must outlive this object.
-  DiskWatch(Replica& replica, storage::Journal& journal, LoopEnvironment& driver)
-      : replica_(replica), journal_(journal), driver_(driver) {}
+  DiskWatch(Replica& replica, storage::Journal& journal, LoopEnvironment& environment)
+      : replica_(replica), journal_(journal), environment_(environment) {}
 
   /// Notifies the Replica and writes a log line when the disk becomes full, and when it has space
   /// again.
@@ -45,7 +45,7 @@ class DiskWatch {
  private:
   Replica& replica_;
   storage::Journal& journal_;
-  LoopEnvironment& driver_;
+  LoopEnvironment& environment_;
   Space space_ = Space::free;
   bool is_backlogged_ = false;
   std::uint64_t warned_need_bytes_ = 0;
