@@ -154,12 +154,6 @@ std::size_t journal_batch_bytes(std::span<const Bytes> records) {
   return blocks_for(bytes_of(records), unit_blocks) * journal_block_bytes;
 }
 
-void append_journal_batch(Bytes& out, JournalPosition& position, std::span<const Bytes> records) {
-  const std::size_t begin = out.size();
-  out.resize(begin + journal_batch_bytes(records));
-  write_journal_batch(out.data() + begin, position, records);
-}
-
 void write_journal_batch(char* at, JournalPosition& position, std::span<const Bytes> records) {
   const std::size_t record_bytes = bytes_of(records);
   const std::size_t blocks = blocks_for(record_bytes, unit_blocks);

@@ -87,13 +87,10 @@ Result<SegmentHeader> decode_segment_header(ByteView block);
 /// The length of a batch with these records: whole units.
 std::size_t journal_batch_bytes(std::span<const Bytes> records);
 
-/// Appends the batch of `records` for `position`, and advances `position`. check(): each record has
-/// at most record_bytes_max bytes. A batch without records marks an orderly stop: it proves that
-/// everything before it was acknowledged.
-void append_journal_batch(Bytes& out, JournalPosition& position, std::span<const Bytes> records);
-
-/// The same into `at`, which has room for journal_batch_bytes(records). Every byte is written
-/// exactly once.
+/// Writes the batch of `records` for `position` into journal_batch_bytes(records) bytes at `at`,
+/// each byte exactly once, and advances `position`. check(): each record has at most
+/// record_bytes_max bytes. A batch without records marks an orderly stop: it proves that everything
+/// before it was acknowledged.
 void write_journal_batch(char* at, JournalPosition& position, std::span<const Bytes> records);
 
 /// Writes the unit that says that another segment follows. Call it only when that segment exists

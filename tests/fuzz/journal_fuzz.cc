@@ -8,6 +8,7 @@
 
 #include "common/core/check.h"
 #include "common/storage/journal_format.h"
+#include "tests/common/storage/journal_batch.h"
 
 namespace kv::wire {
 namespace {

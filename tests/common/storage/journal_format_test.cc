@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
+#include "tests/common/storage/journal_batch.h"
 
 namespace kv {
 namespace {
