@@ -21,7 +21,7 @@ std::string words_of(const grpc::Status& status) {
   std::string words{cut_utf8(status.error_message(), why_bytes_max)};
   std::ranges::replace_if(
       words, [](unsigned char letter) { return letter < ' '; }, ' ');
-  return words;
+  return words.empty() ? "gRPC error " + std::to_string(status.error_code()) : words;
 }
 
 /// etcd would refuse the same call again.
