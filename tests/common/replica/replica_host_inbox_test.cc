@@ -17,7 +17,7 @@ struct World {
   void gather(const std::string& key) {
     WaitingRequest request{
         {.verb = Verb::get, .key = key}, [](const Reply&) {}, Instant{}, nullptr};
-    BOOST_TEST(inbox.add(request, ReplicaInbox::Wake::later) == nullptr);
+    BOOST_TEST(!inbox.add(request, ReplicaInbox::Wake::later));
   }
 
   ReplicaInbox inbox{
@@ -35,9 +35,9 @@ BOOST_AUTO_TEST_CASE(a_change_of_members_is_accepted_even_when_clients_have_fill
     world.gather("k");
   }
   WaitingRequest request{{}, [](const Reply&) {}, Instant{}, nullptr};
-  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) != nullptr);
+  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later).has_value());
   request.change = std::make_unique<const MemberChange>();
-  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) == nullptr);
+  BOOST_TEST(!world.inbox.add(request, ReplicaInbox::Wake::later));
 }
 
 BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_queued_requests_in_one_batch) {
