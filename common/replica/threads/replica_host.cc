@@ -8,7 +8,7 @@
 #include "common/os/guest/anchored_path.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/thread_name.h"
-#include "common/replica/threads/turn_runner.h"
+#include "common/replica/threads/replica_host_turn_runner.h"
 #include "common/storage/capped_disk.h"
 #include "common/wire/logfmt.h"
 

@@ -1,6 +1,6 @@
 // Takes clients' commands, runs the turns of a MainLoop on real threads, and connects it to the
 // transport, the log and the metrics.
-#include "common/replica/threads/turn_runner.h"
+#include "common/replica/threads/replica_host_turn_runner.h"
 
 #include <algorithm>
 #include <functional>

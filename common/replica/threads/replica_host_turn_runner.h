@@ -1,5 +1,5 @@
 // The implementation of ReplicaHost, which drives a MainLoop with real threads, disks and sockets.
-// replica_host.cc starts and stops it, and turn_runner.cc runs its turns.
+// replica_host.cc starts and stops it, and replica_host_turn_runner.cc runs its turns.
 #pragma once
 
 #include <atomic>
