@@ -8,7 +8,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <numeric>
 #include <string>
 #include <vector>
 
@@ -84,7 +83,10 @@ class ClosedLoop {
     return latencies_ns_[static_cast<std::size_t>(share * last)] * 1e-3;
   }
   double mean_us() const {
-    const double sum = std::accumulate(latencies_ns_.begin(), latencies_ns_.end(), 0.0);
+    double sum = 0;
+    for (const std::uint32_t one : latencies_ns_) {
+      sum += one;
+    }
     return latencies_ns_.empty() ? 0 : sum / static_cast<double>(latencies_ns_.size()) * 1e-3;
   }
 

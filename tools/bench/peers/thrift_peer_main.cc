@@ -123,6 +123,8 @@ class Link {
     run.ended(began, Clock::now());
   }
   bool waits() const { return !sent_.empty(); }
+  /// Whether an answer is there already, so that reading it does not wait.
+  bool has_answer() { return transport_->peek(); }
 
  private:
   struct Sent {
