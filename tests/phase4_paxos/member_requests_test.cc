@@ -48,7 +48,7 @@ BOOST_FIXTURE_TEST_CASE(the_leaders_frontend_asks_its_proposer_again_until_it_is
   BOOST_TEST((asked()->change.verb == MemberVerb::remove));
   const std::uint64_t number = asked()->number;
   said.clear();
-  frontend.on_told({.number = number, .status = std::nullopt, .why = "not yet"}, said.output);
+  frontend.on_told({.number = number, .status = std::nullopt, .why = {"not yet"}}, said.output);
   BOOST_TEST(answer() == "0");
   tick(100, one);
   BOOST_TEST(asked().has_value());
@@ -67,7 +67,7 @@ BOOST_FIXTURE_TEST_CASE(a_follower_names_the_leader, AtFrontend) {
 BOOST_FIXTURE_TEST_CASE(who_waits_too_long_is_told_why_it_took_so_long, AtFrontend) {
   ask(MemberVerb::remove, two);
   tick(0, one);
-  frontend.on_told({.number = asked()->number, .status = std::nullopt, .why = "not yet"},
+  frontend.on_told({.number = asked()->number, .status = std::nullopt, .why = {"not yet"}},
                    said.output);
   tick(10'000, one);
   BOOST_TEST(answer() == "not yet");

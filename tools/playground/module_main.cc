@@ -44,6 +44,7 @@ void throw_exception(const std::exception&) {
 }
 }  // namespace boost
 
+#pragma clang diagnostic ignored "-Wunknown-attributes"  // the linter's target is not WebAssembly
 #define EXPORT(name) extern "C" __attribute__((export_name(#name)))
 
 /// Makes room for that many bytes.

@@ -73,6 +73,7 @@ TransportResult connect_sockets(const std::vector<host::Endpoint>& servers, int 
   }
   report_failed_look_up(*found, events);
   std::vector<std::unique_ptr<Transport>> transports;
+  transports.reserve(servers.size());
   for (std::size_t i = 0; i < servers.size(); ++i) {
     transports.push_back(std::make_unique<SocketTransport>(
         std::move((*found)[i]), to_text(servers[i]), events, limit.stop, more...));

@@ -12,8 +12,6 @@
 
 namespace kv::dialects {
 
-using kv::Subscription;
-
 /// As in Redis, the empty channel fits only the empty pattern.
 bool fits_channel(ByteView pattern, ByteView channel, commands::Budget& budget);
 

@@ -2,6 +2,8 @@
 // for RPC, and request_queue_test.cc for a read of an expired item.
 #include "common/kv/verbs.h"
 
+#include <fmt/format.h>
+
 #include <string>
 #include <vector>
 
@@ -102,7 +104,8 @@ BOOST_AUTO_TEST_CASE(a_verb_with_at_most_one_value_can_be_written_with_brackets_
   for_each_line_verb([](const VerbSpec& spec) {
     const std::string word{spec.line.word};
     const std::string arguments = takes_value(spec.verb) ? "key,value" : "key";
-    for (const std::string& line : {word + "(" + arguments + ")", word + "," + arguments}) {
+    for (const std::string& line :
+         {fmt::format("{}({})", word, arguments), fmt::format("{},{}", word, arguments)}) {
       const Result<wire::LineRequest> request = client::request_in(line);
       BOOST_TEST((request && request->command == command_of_form(spec)) ==
                  client::has_script_form(spec.verb));
