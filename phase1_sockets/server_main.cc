@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "common/os/process/before_main.h"
 #include "common/os/process/port_argument.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/start_failure.h"

@@ -3,6 +3,7 @@
 #include <memory>
 #include <thread>
 
+#include "common/os/process/before_main.h"
 #include "common/os/process/port_argument.h"
 #include "common/os/process/server_process.h"
 #include "common/store/service/backend.h"

@@ -1,4 +1,5 @@
 // phase3_server: one replica of the store, by two-phase commit.
+#include "common/os/process/before_main.h"
 #include "phase3_2pc/server/program.h"
 #include "server/replica/replica_server.h"
 

@@ -1,4 +1,5 @@
 // phase4_server: one replica of the store, by Multi-Paxos.
+#include "common/os/process/before_main.h"
 #include "phase4_paxos/server/program.h"
 #include "server/replica/replica_server.h"
 

@@ -1,4 +1,5 @@
 // phase5_server: one replica of the store, by Raft.
+#include "common/os/process/before_main.h"
 #include "phase5_raft/server/program.h"
 #include "server/replica/replica_server.h"
 

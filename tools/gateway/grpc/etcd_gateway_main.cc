@@ -12,6 +12,7 @@
 
 #include "common/core/mutex.h"
 #include "common/kv/command_bytes.h"
+#include "common/os/process/before_main.h"
 #include "common/os/process/server_process.h"
 #include "common/os/process/standard_output.h"
 #include "common/wire/logfmt.h"
