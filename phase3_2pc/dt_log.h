@@ -10,6 +10,8 @@
 //
 // The coordinator writes no abort record, because a transaction without a commit record is aborted.
 // `ended` takes the place of the book's garbage collection: recovery ignores what has ended.
+// `booted` is on disk before the coordinator's first VOTE-REQ. A record about members is on disk
+// before the replica announces or acknowledges its content.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // All messages and records of phase 3. The textbook's are in commit_messages.h and dt_log.h.
 //
-// docs/PROTOCOL.md says who sends what, why, and what must be durable first.
+// messages/envelope.h says how they are encoded. docs/STORAGE.md defines the records' bytes.
 #pragma once
 
 #include "phase3_2pc/commit_messages.h"

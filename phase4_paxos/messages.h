@@ -23,6 +23,7 @@
 //   RecoverAsk/Tell   acceptor ↔ acceptor   one lost its memory, the other tells what it remembers
 //   JoinRequest       replica → replica     a node wants to become a member
 //
+// Logs call ReadAsk `read_query`, and ReadAt `read_grant`.
 // messages/records.h has the records, and roles/local_messages.h the messages within a replica.
 #pragma once
 

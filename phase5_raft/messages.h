@@ -1,7 +1,7 @@
 // All messages between replicas, and all records.
 //
-// A message is one byte for its type, then its fields. Records have the same form. docs/PROTOCOL.md
-// has the bytes. The paper's messages are in paper_messages.h. Quintet adds these:
+// A message is one byte for its type, then its fields. Records have the same form, and
+// docs/STORAGE.md defines them. The paper's messages are in paper_messages.h. Quintet adds these:
 //
 //   TimeoutNow       leader → next leader   start an election now
 //   Stopping         follower → leader      don't hand leadership to me
@@ -11,6 +11,8 @@
 //   ReadGrant        leader → follower      the answer, when a majority has confirmed the leader
 //   Confirm          leader → follower      for reads: am I still the leader?
 //   Confirmed        follower → leader      the answer, which does not wait for the disk
+//
+// Logs call Forwarded `forward_reply`. They call Confirm and an empty AppendEntries `heartbeat`.
 //
 // There are also handshakes (common/replica/members/handshake.h), which tell a replica's
 // disk. Answers have the disk too, because a promise of one disk does not count for another disk of

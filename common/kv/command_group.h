@@ -3,7 +3,7 @@
 // A replica's host makes the groups (loop/input_queue.h). The protocol treats a group as any
 // read or write: it is one request, one forward and one entry, with one stamp. StateMachine then
 // executes its commands in order. Each keeps its own ID, revision and outcome, so a group is not a
-// transaction. Groups belong to feature level 2. docs/PROTOCOL.md has the bytes.
+// transaction. Groups belong to feature level 2. docs/STORAGE.md has the bytes.
 //
 // Either all writes of a group have an ID, or none has. The group has the ID of the first one. So a
 // protocol sends a group again only if the sessions prevent a second execution.

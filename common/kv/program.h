@@ -9,7 +9,7 @@
 // fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile, and
 // hosts hold back other writes (common/replica/loop/requests/key_reservations.h).
 //
-// docs/PROTOCOL.md has the bytes.
+// docs/STORAGE.md has the bytes.
 #pragma once
 
 #include <cstddef>

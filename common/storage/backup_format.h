@@ -1,4 +1,4 @@
-// The bytes of a backup file. docs/PROTOCOL.md describes them.
+// The bytes of a backup file. docs/STORAGE.md describes them.
 //
 // A file is a preamble and frames: the head, chunks of the store, and the end. Each frame's
 // checksum includes the one before. So a frame that is damaged, missing, out of order or from

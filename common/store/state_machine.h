@@ -6,7 +6,7 @@
 //
 // A snapshot is a sequence of chunks. Each has a version, its number, and a checksum that includes
 // the chunks before it. So a chunk that is damaged, missing, out of order or from another snapshot
-// is refused. docs/PROTOCOL.md has the bytes.
+// is refused. docs/STORAGE.md has the bytes.
 #pragma once
 
 #include <algorithm>

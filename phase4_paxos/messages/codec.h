@@ -1,4 +1,4 @@
-// Turns messages and records into bytes, and back. docs/PROTOCOL.md has the format.
+// Turns messages and records into bytes, and back. docs/STORAGE.md defines the records.
 //
 // A message is its kind (one byte) and its fields. A message that carries a value, a command batch
 // or a chunk has the length of its fields first, and this body at the end, so that large data is

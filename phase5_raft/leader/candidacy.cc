@@ -26,7 +26,7 @@ void Candidacy::begin(const RequestVote& request) {
 }
 
 /// Raft 5.1: servers retry RPCs if they do not receive a response in a timely manner, and they
-/// issue RPCs in parallel.
+/// issue RPCs in parallel. The request waits for the disk, so a server whose disk hangs can't lead.
 void Candidacy::ask(Instant now, const Membership& membership, Effects& out) {
   const Bytes request = encode_message(request_);
   for (const NodeId other : membership.others(self_)) {

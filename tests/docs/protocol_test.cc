@@ -1,4 +1,5 @@
-// Runs the examples of docs/PROTOCOL.md through the codecs, so that page and code stay equal.
+// Runs the examples of docs/PROTOCOL.md and docs/STORAGE.md through the codecs, so that the pages
+// and the code stay equal.
 //
 // A fence with one of these words after it is an example; its bytes are written with escapes:
 //   line       `> request` and `< answer`, in turn, with an empty store at the start of each fence
@@ -406,14 +407,16 @@ const std::map<std::string, std::function<void(const Lines&)>> checks = {
 
 BOOST_AUTO_TEST_SUITE(docs_protocol)
 
-BOOST_AUTO_TEST_CASE(every_example_of_the_protocol_page_is_what_the_codecs_do) {
+BOOST_AUTO_TEST_CASE(every_example_of_the_format_pages_is_what_the_codecs_do) {
   std::map<std::string, int> seen;
-  for (const Example& example : examples_of("docs/PROTOCOL.md")) {
-    BOOST_TEST_CONTEXT("docs/PROTOCOL.md:" << example.line << ": " << example.word) {
-      if (!example.word.empty()) {
-        BOOST_REQUIRE_MESSAGE(checks.contains(example.word), "unknown word: " << example.word);
-        checks.at(example.word)(example.lines);
-        ++seen[example.word];
+  for (const char* page : {"docs/PROTOCOL.md", "docs/STORAGE.md"}) {
+    for (const Example& example : examples_of(page)) {
+      BOOST_TEST_CONTEXT(page << ":" << example.line << ": " << example.word) {
+        if (!example.word.empty()) {
+          BOOST_REQUIRE_MESSAGE(checks.contains(example.word), "unknown word: " << example.word);
+          checks.at(example.word)(example.lines);
+          ++seen[example.word];
+        }
       }
     }
   }

@@ -55,7 +55,6 @@ for page in all_pages():
     hidden = [f"line {block.line}" for block in blocks if not block.is_closed or hides_commands(block)]
     sentence(f"{page}: blocks are closed, and those with commands begin with ```sh", not hidden, hidden)
     spans = re.findall(r"`([^`]+)`", re.sub(r"```.*?```", "", text, flags=re.S))
-    spans = [span for span in spans if not span.startswith("quintet recording ")]  # the first line of such a file
     commands = spans + [line for block in blocks if block.language in ("sh", "console") for line in block.lines]
     unknown = [f"{name} in `{command}`" for command in commands for name in unknown_names(command)]
     sentence(f"{page}: the targets, programs and flags in its commands exist", not unknown, "\n".join(unknown))

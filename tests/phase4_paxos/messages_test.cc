@@ -1,4 +1,4 @@
-// The bytes of docs/PROTOCOL.md, phase 4.
+// The bytes of phase 4's messages and records. docs/STORAGE.md shows the same Accept.
 #include "phase4_paxos/messages.h"
 
 #include <boost/test/unit_test.hpp>
@@ -20,7 +20,7 @@ Bytes bytes(std::initializer_list<int> list) {
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(messages_have_the_bytes_that_the_protocol_page_shows) {
+BOOST_AUTO_TEST_CASE(messages_keep_their_bytes) {
   BOOST_TEST((pack(Prepare{some, {7}}) == bytes({1, 2, 3, 1, 7})));
   const Accept accept{.ballot = some, .slot = {7}, .chosen = {6}};
   BOOST_TEST((pack(accept, "") == bytes({3, 5, 2, 3, 1, 7, 6})));

@@ -5,6 +5,9 @@
 // determines its behaviour. Each call is written before it is made, and a checksum of its effects
 // is written afterwards. If a call ends the process, it is the last one in the recording. A replay
 // reports the first call whose effects differ.
+//
+// A recording is a RecordingHead, then each RecordedCall with eight bytes for its outcome. Both
+// structs are strings in the fields encoding. Only the version that wrote a recording replays it.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,8 @@
 // `peer.hello` must be answered with ok and without a refusal before any other call. Then the
 // replica that opened the connection sends its messages with `peer.messages`, a one-way call. The
 // body of that call holds peer frames (common/wire/frame.h), all with the same sender and receiver.
+// One bad frame makes the receiver drop the whole body; the protocols repeat what they need.
+//
 // The replica also calls `peer.poll` a few times a second. The answer to a poll can bring messages
 // back.
 #pragma once
@@ -24,6 +26,8 @@ namespace kv::server {
 /// Release 0.7.0 refuses a hello with another number in `commands`. This release ignores the field.
 inline constexpr std::uint32_t commands_in_hello = 3;
 
+/// Replicas of any two releases must be able to read each other's `versions`. So a later release
+/// may only append fields to the hello and the welcome.
 struct PeerHello {
   std::string cluster;  // the cluster's name; replicas with another name are refused
   NodeId from;
