@@ -1,5 +1,6 @@
 // A backup is one moment of the history. Each seed drives three pure replicas through lost and
 // reordered messages, crashes and partitions, while clients write keys of their own.
+// BACKUP_SEEDS=1000 plays more seeds.
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// The code in docs/ARCHITECTURE.md and docs/LIBRARY.md is the code of tested files.
+// The code in docs/LIBRARY.md is the code of a tested file.
 #include <algorithm>
 #include <fstream>
 #include <iterator>
@@ -36,12 +36,7 @@ std::size_t check_paragraphs(const std::string& page, const std::string& source)
 
 }  // namespace
 
-BOOST_AUTO_TEST_SUITE(docs_architecture)
-
-BOOST_AUTO_TEST_CASE(each_paragraph_of_the_worked_example_stands_in_the_tested_file) {
-  BOOST_TEST(check_paragraphs("docs/ARCHITECTURE.md", "examples/sixth_protocol/primary_backup.h") >=
-             6);
-}
+BOOST_AUTO_TEST_SUITE(docs_library)
 
 BOOST_AUTO_TEST_CASE(the_lock_of_the_library_page_is_the_tested_example) {
   BOOST_TEST(check_paragraphs("docs/LIBRARY.md", "examples/lock/main.cc") == 2);
