@@ -10,6 +10,7 @@
 #include "common/core/text/wrapping.h"
 #include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
+#include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
 
@@ -56,12 +57,6 @@ bool is_id_text(std::string_view text) {
   // Uses the codec's own rule.
   Origin origin;
   return wire::parse_origin(std::string{text} + ".1", origin);
-}
-
-std::string id_of(const Command& command) {
-  std::string id;
-  wire::append_origin(id, command.origin);
-  return id;
 }
 
 void add_value(wire::LogFields& fields, std::string_view name, std::string_view value) {
@@ -409,7 +404,7 @@ void Console::log_stop(std::string_view reason) {
 
 void Console::log_request(const Command& command) {
   wire::LogFields fields;
-  fields.add("event", "request").add("op", id_of(command)).add("verb", name_of(command.verb));
+  fields.add("event", "request").add("op", wire::id_of(command)).add("verb", name_of(command.verb));
   for_each_argument(command, std::bind_front(add_value, std::ref(fields)));
   if (options_.logs_method) {
     fields.add("method", spec_of(command.verb).method.name);
@@ -421,7 +416,7 @@ void Console::log_result(const Command& command, const CallResult& result, Durat
   const bool answered = result.outcome == Outcome::answered;
   wire::LogFields fields;
   fields.add("event", event_of(result.outcome))
-      .add("op", id_of(command))
+      .add("op", wire::id_of(command))
       .add("result", name_of(status_of(result)))
       .add("us", took.count());
   if (answered && answers_with_value(command.verb) && result.reply.status == Status::ok) {

@@ -1,5 +1,4 @@
 // How the Simulator begins and ends the faults of its scenario.
-#include <algorithm>
 
 #include "common/core/check.h"
 #include "common/core/check_argument.h"

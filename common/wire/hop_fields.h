@@ -19,11 +19,16 @@ inline bool is_clients_read(const Command& command) {
          (reads_one_key(command.verb) && command.key != health_probe_key);
 }
 
+/// Returns the ID as the client wrote it. It is empty for a request without an ID.
+inline Bytes id_of(const Command& command) {
+  Bytes id;
+  append_origin(id, command.origin);
+  return id;
+}
+
 /// Names a command by its ID as `op`. A command without an ID has only its `key`.
 inline void add_operation(LogFields& fields, const Command& command) {
-  Bytes op;
-  append_origin(op, command.origin);
-  if (!op.empty()) {
+  if (const Bytes op = id_of(command); !op.empty()) {
     fields.add("op", op);
   } else if (!command.key.empty()) {
     fields.add("key", command.key);

@@ -4,8 +4,8 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
+#include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
-#include "common/wire/text/line.h"
 #include "phase3_2pc/catalogue/labels.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
@@ -92,9 +92,7 @@ std::string TwoPhaseReplica::log_fields_of(ByteView message) const {
       break;
     case MessageKind::forward:
       fields.add("ops", words_of<Forward>(body, [](const Forward& forward) {
-                   Bytes op;
-                   wire::append_origin(op, forward.command.origin);
-                   return op;
+                   return wire::id_of(forward.command);
                  }));
       break;
     case MessageKind::ack:

@@ -29,6 +29,11 @@
 
 namespace kv::two_phase {
 
+inline bool says_not_done(Status status) {
+  return status == Status::aborted || status == Status::unavailable ||
+         status == Status::bad_request;
+}
+
 class Denials {
  public:
   struct Denial {

@@ -8,16 +8,10 @@
 #include "common/kv/session_expiry.h"
 #include "common/replica/members/member_rules.h"
 #include "common/wire/hop_fields.h"
+#include "phase3_2pc/requests/denials.h"
 
 namespace kv::two_phase {
 namespace {
-
-/// The status is about one copy only. If the client used its ID twice, the home can execute one
-/// copy and refuse the next as a bad request.
-bool is_certainly_not_done(Status status) {
-  return status == Status::aborted || status == Status::unavailable ||
-         status == Status::bad_request;
-}
 
 bool has_copy(const auto& numbers, std::uint64_t number) {
   return std::ranges::find(numbers, number) != numbers.end();
@@ -80,7 +74,9 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   if (!reply.taken && has_copy(waiting.promised, reply.number)) {
     return;  // a later boot ignored a repeated message; an earlier one accepted it
   }
-  if (reply.taken && !is_certainly_not_done(reply.reply.status)) {
+  // The status is about one copy only. If the client used its ID twice, the home can execute one
+  // copy and refuse the next as a bad request.
+  if (reply.taken && !says_not_done(reply.reply.status)) {
     return end(waiting.id, reply.reply, out);
   }
   waiting.home_restarted = waiting.home_restarted || !reply.taken;

@@ -3,14 +3,6 @@
 #include <utility>
 
 namespace kv::two_phase {
-namespace {
-
-bool says_not_done(Status status) {
-  return status == Status::aborted || status == Status::unavailable ||
-         status == Status::bad_request;
-}
-
-}  // namespace
 
 void Replies::send(const Asker& asker, Reply reply, Effects& out) {
   if (asker.node == self_) {

@@ -122,10 +122,8 @@ void log_applied(const Command& command, const Reply& reply, Slot slot, const St
   for_each_command(command, [&](const Command& each) {
     Reply own{.status = reply.status};
     check(!is_group(command.verb) || take_reply(replies, own));
-    Bytes op;
-    wire::append_origin(op, each.origin);
     wire::LogFields fields = event_of("learner", "apply");
-    fields.add("op", op).add("slot", slot.value).add("verb", name_of(each.verb));
+    fields.add("op", wire::id_of(each)).add("slot", slot.value).add("verb", name_of(each.verb));
     fields.add("key", each.key).add("result", name_of(own.status));
     if (const char* const why = machine.why_skipped(number++)) {
       fields.add("skipped", why);

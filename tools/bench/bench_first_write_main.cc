@@ -34,6 +34,7 @@ using kv::load::Clock;
 using kv::load::Descriptor;
 using kv::load::EtcdCalls;
 using kv::load::give_up;
+using kv::load::send_whole;
 
 constexpr auto pause_after_refusal = 2ms;
 constexpr auto give_up_after = 30s;
@@ -46,11 +47,6 @@ struct Plan {
   bool freezes = false;
   kv::Duration timeout = 100ms;
 };
-
-bool send_whole(int socket, ByteView bytes) {
-  return send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) ==
-         static_cast<ssize_t>(bytes.size());
-}
 
 /// The next bytes. Empty when the time is up or the connection has ended.
 ByteView receive_some(int socket, std::array<char, 4096>& buffer) {

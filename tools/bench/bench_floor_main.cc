@@ -35,13 +35,9 @@ using kv::load::Clock;
 using kv::load::give_up;
 using kv::load::Histogram;
 using kv::load::must;
+using kv::load::send_whole;
 
 constexpr std::uint64_t file_bytes = 8 * 1024 * 1024;
-
-bool send_whole(int socket, const Bytes& bytes) {
-  return send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) ==
-         static_cast<ssize_t>(bytes.size());
-}
 
 bool receive_whole(int socket, Bytes& bytes) {
   return recv(socket, bytes.data(), bytes.size(), MSG_WAITALL) ==

@@ -147,21 +147,17 @@ bool ZookeeperCalls::on_answer(Call call, std::int32_t error, ByteView rest,
     case Operation::sync:
       return true;  // the read comes next, and fails too if this failed
     case Operation::set_data:
-      if (error == no_node) {
-        call.operation = Operation::create;
+    case Operation::create: {
+      // A missing node is created. If another client has created it first, it is set after all.
+      const bool sets = call.operation == Operation::set_data;
+      if (error == (sets ? no_node : node_exists)) {
+        call.operation = sets ? Operation::create : Operation::set_data;
         send(std::move(call));
         return true;
       }
       answers.push_back({stream, error == 0, {}});
       return true;
-    case Operation::create:
-      if (error == node_exists) {  // another client created it first
-        call.operation = Operation::set_data;
-        send(std::move(call));
-        return true;
-      }
-      answers.push_back({stream, error == 0, {}});
-      return true;
+    }
     case Operation::get_data: {
       const auto length = error == 0 ? take_number(rest) : std::nullopt;
       if (error == 0 && (!length || *length > static_cast<std::int32_t>(rest.size()))) {

@@ -6,6 +6,7 @@
 #include "common/client/line_codec.h"
 #include "common/core/check.h"
 #include "common/kv/session_expiry.h"
+#include "common/wire/hop_fields.h"
 
 namespace kv::load {
 
@@ -73,9 +74,7 @@ bool Trial::is_mine(const wire::LineAnswer& answer) const {
 }
 
 std::string Trial::id() const {
-  std::string id;
-  wire::append_origin(id, command_.origin);
-  return id;
+  return wire::id_of(command_);
 }
 
 Trial::Next Trial::answered(const wire::LineAnswer& answer) {

@@ -6,7 +6,7 @@
 #include "common/core/varint.h"
 #include "common/wire/checksum.h"
 #include "common/wire/fields.h"
-#include "common/wire/text/line.h"
+#include "common/wire/hop_fields.h"
 
 namespace kv::host {
 namespace {
@@ -161,12 +161,6 @@ void write_entry(const T& entry, const RecordingSink& sink) {
   Bytes bytes;
   write_string(bytes, wire::encode(entry));
   sink(bytes);
-}
-
-std::string id_of(const Command& command) {
-  std::string id;
-  wire::append_origin(id, command.origin);
-  return id;
 }
 
 }  // namespace
@@ -330,7 +324,7 @@ ReplayOutcome replay(ByteView recording, Replica& replica, const ReplayOptions& 
       break;
     }
     outcome.reached = !options.until.empty() && call->kind == CallKind::request &&
-                      id_of(call->command) == options.until;
+                      wire::id_of(call->command) == options.until;
     if (outcome.reached) {
       options.before_last();
     }

@@ -1,6 +1,5 @@
 #include "common/sim/dialects/doors.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/core/check.h"

@@ -35,6 +35,11 @@ const host::SocketAddress& first_served(const std::vector<host::SocketAddress>& 
 /// An address for each of the target's endpoints, chosen by first_served(). Fails if one has none.
 Result<std::vector<host::SocketAddress>> resolve_all(const Target& target);
 
+inline bool send_whole(int socket, std::string_view bytes) {
+  return send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) ==
+         static_cast<ssize_t>(bytes.size());
+}
+
 /// An epoll instance. Closed if the process has too many open files.
 Descriptor make_epoll();
 
