@@ -1,4 +1,4 @@
-// Writes the log events of Raft's rules. logs/README.md lists their fields.
+// Writes the log events of Raft's rules. docs/EVENTS.md lists their fields.
 //
 // These functions change no state. An event of the level `debug` costs only a comparison unless
 // RaftOptions::log_level asks for it.
