@@ -13,8 +13,9 @@ redis:
   distribution: ketama
   # With true, the keys of a shard that is down go to another shard, which gives wrong answers.
   auto_eject_hosts: false
-  # In milliseconds. Longer than the replicas' --answer-timeout, so that their own error comes first.
-  timeout: 6000
+  # In milliseconds. Longer than twice the replicas' --answer-timeout, so that their own answer comes
+  # first. Under overload, a write can take that long: docs/operations/ailing.md#overload.
+  timeout: 11000
   servers:
     - 127.0.0.1:6380:1 shard1
     - 127.0.0.1:6381:1 shard2
@@ -26,7 +27,7 @@ memcached:
   hash_tag: "{}"
   distribution: ketama
   auto_eject_hosts: false
-  timeout: 6000
+  timeout: 11000
   servers:
     - 127.0.0.1:11212:1 shard1
     - 127.0.0.1:11213:1 shard2

@@ -95,7 +95,7 @@ class Node {
   /// Open connections stay. After a failure all old values stay.
   Result<> reload();
 
-  // --- These wait for the reply, which comes within Timeouts::answer. ---
+  // --- These wait for the reply: see Timeouts::answer. ---
 
   Reply get(std::string_view key);
   /// As get(), and the reply has the key's revision, also if the key is absent.

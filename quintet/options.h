@@ -25,8 +25,10 @@ struct Tls {
 
 /// Each is at most a year.
 struct Timeouts {
-  std::chrono::milliseconds answer{5000};  // then an operation ends as `unknown` or `unavailable`
-  std::chrono::milliseconds drain{5000};   // for the operations that are open at close()
+  /// After this time, an operation ends as `unknown` or `unavailable`. Under overload, a write may
+  /// first wait this long in a queue.
+  std::chrono::milliseconds answer{5000};
+  std::chrono::milliseconds drain{5000};  // for the operations that are open at close()
   /// How long a node hears no leader before it starts an election. Only for Paxos and Raft.
   std::optional<std::chrono::milliseconds> election{};
 };
