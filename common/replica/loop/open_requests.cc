@@ -121,6 +121,8 @@ void OpenRequests::mark_delivered(const WaitingRequest& request, Instant now) {
   if (open.kind == Kind::write && !open.delivered) {
     open.in_window = window_.enter(request);
   }
+  // Without a new timeout, a write that has waited could enter the protocol just before its
+  // deadline, and end as `unknown`. So its answer can take twice the timeout.
   if (request.has_waited_for_capacity) {
     open.deadline = now + timeout_;
     deadlines_.emplace_back(open.deadline, request.id);

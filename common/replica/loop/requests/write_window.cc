@@ -41,6 +41,8 @@ bool WriteWindow::is_full_for(const WaitingRequest& write) const {
 WriteWindow::Entry WriteWindow::enter(const WaitingRequest& write) {
   const std::size_t bytes =
       write.bytes() - commands_in(write.command) * (sizeof(Command) - command_overhead_bytes);
+  // Only the bytes of the request count. Phase 3 sends and stores the values that a request writes,
+  // so short requests that move long values, such as RENAME, can still overload it.
   in_flight_bytes_ += bytes;
   return {.bytes = bytes, .since = now_};
 }
