@@ -323,7 +323,7 @@ class Store : public Items {
   void list_all(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
                 Bytes& page) const;
   void list_expired(const Scan& scan, Bytes& page) const;
-  std::uint64_t count_items(const Spaces& spaces, const Scan& scan, commands::Budget& budget) const;
+  std::uint64_t count_items(FeatureLevel level, const Scan& scan, commands::Budget& budget) const;
   bool restore_state(ByteView state);
 
   void begin_change();

@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t work_of_an_entry = 4;
 /// To hash and sort one, or to find one by its hash.
 constexpr std::size_t work_of_hashing = 16;
+/// For any page or count, besides the entries that it shows.
+constexpr std::size_t work_of_a_page = work_of_hashing * subtable_items_max;
 /// From a hash to its position in a scan.
 constexpr unsigned position_shift = 64 - scan_position_bits;
 
@@ -89,27 +91,29 @@ Store::Spaces Store::spaces_for(FeatureLevel level, const Scan& scan) const {
 
 void Store::list_at(FeatureLevel level, const Scan& scan, commands::Budget& budget,
                     Listing& listing) const {
-  const Spaces spaces = spaces_for(level, scan);
   if (scan.keys_max == 0) {
-    listing.items += count_items(spaces, scan, budget);
+    listing.items += count_items(level, scan, budget);
   }
   if (scan.which == Scan::Which::due) {
     list_expired(scan, listing.keys);
   } else if (scan.keys_max == Scan::every_key) {
-    list_all(spaces, scan, budget, listing.keys);
+    list_all(spaces_for(level, scan), scan, budget, listing.keys);
+  } else if (scan.keys_max != 0) {
+    list_page(spaces_for(level, scan), scan, budget, listing);
   } else {
-    list_page(spaces, scan, budget, listing);
+    listing.next = 0;
+    budget.spend(work_of_a_page);
   }
 }
 
-std::uint64_t Store::count_items(const Spaces& spaces, const Scan& scan,
+std::uint64_t Store::count_items(FeatureLevel level, const Scan& scan,
                                  commands::Budget& budget) const {
   const bool is_any = scan.database == Scan::every_database;
   std::uint64_t items = is_any ? totals_.items() : totals_.keys[scan.database];
-  if (scan.which != Scan::Which::alive) {
+  if (scan.which != Scan::Which::alive || !has_expired(scan.now_ms)) {
     return items;
   }
-  for (const unsigned space : spaces) {
+  for (const unsigned space : spaces_for(level, scan)) {
     expiry_.of(space).visit_while([&](const ExpiryIndex::End& end) {
       if (end.ms > scan.now_ms || !budget.spend(work_of_hashing)) {
         return false;
@@ -236,7 +240,7 @@ void Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& 
     }
     from = end;
   }
-  budget.spend(work_of_hashing * (seen + subtable_items_max));
+  budget.spend(work_of_a_page + work_of_hashing * seen);
 }
 
 }  // namespace kv

@@ -116,8 +116,8 @@ class EntryTable {
     const Subtable& subtable = subtable_of(address_of(space, hash));
     for (Subtable::Slot slot = subtable.occupied_from(0); slot != Subtable::nowhere;
          slot = subtable.occupied_from(slot + 1)) {
-      const ByteView key = subtable.key_at(slot);
-      if (space_of(key) == space && !visit(key, subtable.value_at(slot))) {
+      const auto [key, value] = subtable.pass_entry(slot);
+      if (space_of(key) == space && !visit(key, value)) {
         return false;
       }
     }

@@ -268,6 +268,17 @@ ByteView Subtable::key_at(Slot slot) const {
   return entry_at(slot).value();
 }
 
+[[gnu::flatten]] std::pair<ByteView, ByteView> Subtable::pass_entry(Slot slot) const {
+  constexpr std::size_t groups_ahead = 3;
+  const std::size_t number = slot / group_slots + groups_ahead;
+  const std::size_t lane = slot % group_slots;
+  if (number < group_count_ && groups_[number].tags[lane] >= first_tag) {
+    __builtin_prefetch(at(groups_[number].locations[lane]));
+  }
+  const Entry entry = entry_at(slot);
+  return {entry.key(), entry.value()};
+}
+
 Revision Subtable::revision_at(Slot slot) const {
   Revision revision = 0;
   std::memcpy(&revision, entry_at(slot).code() - sizeof revision, sizeof revision);

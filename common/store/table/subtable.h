@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -62,6 +63,8 @@ class Subtable {
   ByteView key_at(Slot slot) const;
   ByteView value_at(Slot slot) const;
   Revision revision_at(Slot slot) const;
+  /// Key and value, for a pass over all slots: it prefetches an entry that comes soon.
+  std::pair<ByteView, ByteView> pass_entry(Slot slot) const;
 
   /// `key` must be new.
   void insert(Tag tag, ByteView key, ByteView value, Revision revision = oldest_revision);
