@@ -550,10 +550,10 @@ std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes&
        bytes.size() < program_bytes_max && read_request(bytes, request);
        ++done, locked.unlock()) {
     const std::optional<ShardSet> wanted = locked.shards_of(request, words);
-    if (!wanted || (done > 0 && wanted->size() == 1)) {  // one shard's own routes are faster
+    if (done > 0 && wanted && wanted->size() == 1) {  // one shard's own routes are faster
       break;
     }
-    locked.lock(*wanted);
+    locked.lock(wanted ? *wanted : all_shards());
     InOrder order{*this, locked.stores()};
     Basis basis = done == 0 ? locked.basis({}) : locked.basis_at(time, {});
     time = basis.time();

@@ -31,7 +31,7 @@ class Shards {
                              const std::function<void(Store&)>& work) = 0;
   /// Executes the first of these requests (Program::requests) one by one, appends their answers,
   /// and returns their number. It stops after long answers, and before a request that needs a
-  /// program, such as one about all keys. It may also stop earlier.
+  /// program, such as one that must wait for a turn. It may also stop earlier.
   virtual std::size_t try_requests(ByteView requests, Bytes& answers) = 0;
 };
 

@@ -212,6 +212,21 @@ BOOST_AUTO_TEST_CASE(a_flush_under_all_locks_empties_the_shards_that_get_no_writ
   BOOST_TEST(value_of(store, "new") == "v");
 }
 
+BOOST_AUTO_TEST_CASE(requests_about_all_keys_need_no_program) {
+  ShardedStore store;
+  std::uint64_t now_ms = 1'000'000;
+  store.set_clock([&now_ms] { return now_ms; });
+  Bytes answers;
+  const Bytes writes = requests_of({{"SET", "a", "1"}, {"SET", "b", "2", "PX", "5"}});
+  BOOST_TEST(store.try_requests(writes, answers) == 2U);
+  BOOST_TEST(store.try_requests(requests_of({{"DBSIZE"}}), answers) == 1U);
+  now_ms += 5;
+  const Bytes wide = requests_of({{"DBSIZE"}, {"KEYS", "*"}, {"FLUSHALL"}, {"RANDOMKEY"}});
+  BOOST_TEST(store.try_requests(wide, answers) == 4U);
+  BOOST_TEST(answers == "+OK\r\n+OK\r\n:2\r\n:1\r\n*1\r\n$1\r\na\r\n+OK\r\n$-1\r\n");
+  BOOST_TEST(store.size() == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(each_thread_finds_its_own_items_while_others_fill_and_empty_theirs) {
   ShardedStore store{4};
   std::vector<int> wrong(threads_at_once);
