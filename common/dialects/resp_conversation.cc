@@ -230,6 +230,7 @@ void RespConversation::describe(ByteView bytes, Job& job) {
     job.may_share = runs_like_script(*command);
     job.is_long_command = commands::builtin_commands().find(words[0]) != nullptr &&
                           commands::takes(*command, words.size());
+    job.only_publishes = command->name == "publish";
     describe_command(*command, words, job);
   }
 }

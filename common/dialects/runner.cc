@@ -8,6 +8,7 @@
 #include "common/dialects/items/viewed_items.h"
 #include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
+#include "common/store/shards.h"
 #include "common/store/store.h"
 
 namespace kv::dialects {
@@ -116,6 +117,11 @@ bool only_keeps_scripts(const Changes& changes) {
 bool Runner::run(Job& job) {
   if (Store* const store = service_.near_store()) {
     store->run_alone(work_of(job));
+    return true;
+  }
+  if (Shards* const shards = job.only_publishes ? service_.near_shards() : nullptr) {
+    shards->with_store_of(job.keys.front(), true,
+                          [this, &job](Store& store) { store.run_alone(work_of(job)); });
     return true;
   }
   if ((job.is_eval || job.is_long_command) && run_alone(job)) {

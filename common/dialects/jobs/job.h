@@ -38,6 +38,8 @@ struct Job {
   bool is_builtin = false;
   /// It is one builtin command, which is too long for a program.
   bool is_long_command = false;
+  /// It is one PUBLISH, which uses no item. `keys` has its channel.
+  bool only_publishes = false;
 };
 
 }  // namespace kv::dialects
