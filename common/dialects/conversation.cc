@@ -160,7 +160,8 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
                            : service.is_local() && !is_near ? 1
                                                             : requests_together_max;
   while (queued_.size() < most && requests_.size() + early_answers_.size() < program_bytes_enough) {
-    if (ShortRequest next; is_near && !queued_.empty() && read_short(unread_, next)) {
+    if (ShortRequest next;
+        is_near && !queued_.empty() && read_short(unread_, next) && next.is_plain()) {
       break;  // serve_near() is faster
     }
     Bytes last_words;
@@ -273,14 +274,37 @@ bool Conversation::serve_short(const ShortRequest& request, const HashedKey& key
     return false;
   }
   const std::optional<ByteView> found = request.gets ? store.get(key) : std::nullopt;
-  if ((request.gets ? found && has_head(*found) : store.is_full()) || !owner.may_continue()) {
+  if (request.gets ? found && has_head(*found) : !request.is_plain()) {
+    return serve_item(request, key, found.value_or(""), store, out, owner);
+  }
+  if ((!request.gets && store.is_full()) || !owner.may_continue()) {
     return false;
   }
   if (!request.gets) {
     owner.write_begins(Verb::put, key.key);
     store.put(key, request.value);
   }
-  answer_short(request, found, out);
+  answer_short(request, found, 0, out);
+  unread_.remove_prefix(request.bytes);
+  next_request();
+  return true;
+}
+
+/// The same for an item with an expiry or flags. `stored` is what a get has found.
+[[gnu::noinline]] bool Conversation::serve_item(const ShortRequest& request, const HashedKey& key,
+                                                ByteView stored, Store& store, Bytes& out,
+                                                Owner& owner) {
+  const std::optional<Item> found = request.gets ? store.living_string(stored) : std::nullopt;
+  if ((request.gets ? !found : store.is_full() || !store.can_put_item()) || !owner.may_continue()) {
+    return false;
+  }
+  if (found) {
+    answer_short(request, found->value, found->flags, out);
+  } else {
+    owner.write_begins(request.lives_ms == 0 ? Verb::put : Verb::update, key.key);
+    store.put_item(key, request.value, request.flags, request.lives_ms);
+    answer_short(request, std::nullopt, 0, out);
+  }
   unread_.remove_prefix(request.bytes);
   next_request();
   return true;
@@ -298,8 +322,8 @@ bool Conversation::serve_short(const ShortRequest& request, const HashedKey& key
 /// after that.
 void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
   static thread_local Command command;
-  for (ShortRequest request;
-       read_short(unread_, request) && !(request.gets && shows_flags()) && owner.may_continue();) {
+  for (ShortRequest request; read_short(unread_, request) && request.is_plain() &&
+                             !(request.gets && shows_flags()) && owner.may_continue();) {
     command.verb = request.gets ? Verb::get : Verb::put;
     command.key = request.key;
     command.value = request.value;
@@ -311,7 +335,7 @@ void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
       break;
     }
     const bool has_found = request.gets && reply.status == Status::ok;
-    answer_short(request, has_found ? std::optional{reply.value} : std::nullopt, out);
+    answer_short(request, has_found ? std::optional{reply.value} : std::nullopt, 0, out);
     unread_.remove_prefix(request.bytes);
     next_request();
   }

@@ -152,9 +152,9 @@ class Conversation {
 
   /// A shortcut for a get or set of database 0 at the front of `bytes`. False is always right.
   virtual bool read_short(ByteView bytes, ShortRequest& request) const = 0;
-  /// Its answer; `found` is the value that a get has found.
+  /// Its answer; `found` and `flags` are those of the string that a get has found.
   virtual void answer_short(const ShortRequest& request, std::optional<ByteView> found,
-                            Bytes& out) = 0;
+                            std::uint32_t flags, Bytes& out) = 0;
   /// Whether the answer of a get has more than the value.
   virtual bool shows_flags() const = 0;
 
@@ -190,6 +190,8 @@ class Conversation {
                    Owner& owner);
   bool serve_short(const ShortRequest& request, const HashedKey& key, Shards& shards, Bytes& out,
                    Owner& owner);
+  bool serve_item(const ShortRequest& request, const HashedKey& key, ByteView stored, Store& store,
+                  Bytes& out, Owner& owner);
   void serve_plain(Service& service, Bytes& out, Owner& owner);
 
   void send(Bytes& out, Owner& owner);

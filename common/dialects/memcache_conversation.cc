@@ -196,9 +196,9 @@ bool MemcacheConversation::read_short(ByteView bytes, ShortRequest& request) con
 }
 
 void MemcacheConversation::answer_short(const ShortRequest& request, std::optional<ByteView> found,
-                                        Bytes& out) {
+                                        std::uint32_t flags, Bytes& out) {
   if (found) {
-    commands::append_memcache_value(out, request.key, {.value = *found});
+    commands::append_memcache_value(out, request.key, {.value = *found, .flags = flags});
   }
   out += request.gets ? "END\r\n" : "STORED\r\n";
 }

@@ -203,7 +203,7 @@ bool RespConversation::read_short(ByteView bytes, ShortRequest& request) const {
 }
 
 void RespConversation::answer_short(const ShortRequest& request, std::optional<ByteView> found,
-                                    Bytes& out) {
+                                    std::uint32_t /*flags*/, Bytes& out) {
   wire::RespWriter writer{out, client_.version};
   client_.activity->command.set(request.gets ? &name_of_get : &name_of_set);
   if (!request.gets) {

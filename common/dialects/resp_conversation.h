@@ -63,7 +63,7 @@ class RespConversation final : public Conversation {
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;
   bool read_short(ByteView bytes, ShortRequest& request) const override;
-  void answer_short(const ShortRequest& request, std::optional<ByteView> found,
+  void answer_short(const ShortRequest& request, std::optional<ByteView> found, std::uint32_t flags,
                     Bytes& out) override;
   bool shows_flags() const override { return false; }
   Listening listen(Bytes& out, Owner& owner, Urgency urgency) override;

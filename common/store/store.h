@@ -181,6 +181,13 @@ class Store : public Items {
   std::optional<ByteView> get(const HashedKey& key) const;
   void put(ByteView key, ByteView value) { put(table_.hashed(key), value); }
   void put(const HashedKey& key, ByteView value);
+  /// The item that get() has found, if it is a string that has not expired. Nothing also if the
+  /// store has no clock.
+  std::optional<Item> living_string(ByteView stored) const;
+  /// put_item() needs the clock, and gives watchers no notices.
+  bool can_put_item() const { return clock_ && !recorder_; }
+  /// Puts a string with flags, or with a life that begins now. A life of 0 has no end.
+  void put_item(const HashedKey& key, ByteView value, std::uint32_t flags, std::uint64_t lives_ms);
   /// ok or not_found.
   Status erase(ByteView key);
   /// ok, conflict (`key` holds something else: see matches()) or not_found.

@@ -6,6 +6,7 @@
 //
 // 1. put(): a plain PUT or SET, if the front door has the store at hand (Service::near_store, or
 //    a locked shard). It saves building a Command. Programs that use a Store call it too.
+//    put_item() does the same for a string with an expiry or flags, while nobody watches.
 // 2. apply_unstamped(): a command without a stamp, in a store without a clock. The journals of
 //    0.2.0 have such commands, and must give the same results.
 // 3. apply_plain(): Verb::put without an expiry, flags or a wish for its revision, in a store with
@@ -22,6 +23,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/check.h"
 #include "common/kv/program.h"
 #include "common/store/backup/restored_state.h"
 #include "common/store/commands/execute.h"
@@ -57,6 +59,22 @@ std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
   return std::exchange(digest_, std::nullopt).value_or(0);
 }
 
+std::optional<Item> Store::living_string(ByteView stored) const {
+  const Item item = item_of(stored);
+  const bool is_it = clock_ && item.kind == ItemKind::string &&
+                     (item.ends_ms == 0 || !item.is_over(basis().now_ms));
+  return is_it ? std::optional{item} : std::nullopt;
+}
+
+void Store::put_item(const HashedKey& key, ByteView value, std::uint32_t flags,
+                     std::uint64_t lives_ms) {
+  check(can_put_item());
+  time_ms_ = basis().now_ms;
+  const std::uint64_t ends_ms = lives_ms == 0 ? 0 : time_ms_ + lives_ms;
+  put(key, stored({.value = value, .ends_ms = ends_ms, .flags = flags}));
+  sweep(swept_for_a_write);
+}
+
 /// A shortcut for most gets and puts. If it returns false, nothing has happened.
 [[gnu::always_inline]] inline bool Store::apply_plain(const Command& command, ReplyView& reply) {
   if (command.wants_revision || is_marked(command.key)) {
@@ -65,7 +83,12 @@ std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
   if (command.verb == Verb::get) {
     const std::optional<ByteView> value = get(command.key);
     reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
-    return !has_head(reply.value);
+    if (!has_head(reply.value)) [[likely]] {
+      return true;
+    }
+    const std::optional<Item> item = living_string(reply.value);
+    reply.value = item.value_or(Item{}).value;
+    return item.has_value();
   }
   const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
   if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||

@@ -232,13 +232,13 @@ bool MemcacheCall::insert_data(ByteView key, const Item& old, std::size_t offset
 }
 
 std::uint64_t ends_ms_of(std::int64_t seconds, Workspace& items) {
-  constexpr std::int64_t from_now_max = 30 * 24 * 60 * 60;
   constexpr std::int64_t latest = INT64_MAX / 1000;
   if (seconds <= 0) {
     return seconds == 0 ? 0 : 1;
   }
   const std::uint64_t ms = static_cast<std::uint64_t>(std::min(seconds, latest)) * 1000;
-  return items.basis().time().from_utc(seconds <= from_now_max ? items.utc_ms() + ms : ms);
+  const bool is_date = seconds > memcache_seconds_from_now_max;
+  return items.basis().time().from_utc(is_date ? ms : items.utc_ms() + ms);
 }
 
 std::optional<std::uint64_t> add_to(const Item& item, std::uint64_t delta, bool up) {

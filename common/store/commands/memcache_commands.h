@@ -13,6 +13,8 @@
 namespace kv::commands {
 
 inline constexpr std::size_t memcache_key_bytes_max = 250;
+/// More seconds are a date.
+inline constexpr std::int64_t memcache_seconds_from_now_max = 30 * 24 * 60 * 60;
 
 struct MemcacheCall {
   const std::vector<ByteView>& words;  // the command's name first; never empty

@@ -11,14 +11,18 @@ namespace {
 
 using Read = bool (*)(ByteView bytes, ShortRequest& request);
 
-/// "key" or "key=value", without what follows the request; "-" unless it is a whole short one.
+/// "key", "key=value" or "key=value,flags,lives_ms", without what follows the request; "-" unless
+/// it is a whole short one.
 std::string read_by(Read read, ByteView bytes) {
-  ShortRequest request{.value = "of the request before"};
+  ShortRequest request{.value = "of the request before", .lives_ms = 1, .flags = 1};
   if (!read(bytes, request)) {
     return "-";
   }
   const std::string key{request.key};
-  const std::string value{request.value};
+  std::string value{request.value};
+  if (!request.is_plain()) {
+    value += "," + std::to_string(request.flags) + "," + std::to_string(request.lives_ms);
+  }
   return key + (request.gets ? value : "=" + value) + " " + std::to_string(request.bytes);
 }
 
@@ -56,6 +60,9 @@ BOOST_AUTO_TEST_CASE(redis_gets_and_sets_are_read_once_all_of_them_is_there) {
   reads_as(read_short_resp, "*2\r\n$3\r\ngEt\r\n$0\r\n\r\n", "");
   reads_as(read_short_resp, "*3\r\n$3\r\nset\r\n$12\r\nabcdefghijkl\r\n$2\r\n\r\n\r\n",
            "abcdefghijkl=\r\n");
+  const std::string set = "*5\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\nb\r\n$2\r\n";
+  reads_as(read_short_resp, set + "EX\r\n$2\r\n60\r\n", "a=b,0,60000");
+  reads_as(read_short_resp, set + "px\r\n$2\r\n60\r\n", "a=b,0,60");
   for (const std::string other :
        {"*1\r\n$4\r\nPING\r\n", "*2\r\n$3\r\nDEL\r\n$1\r\na\r\n", "GET a\r\nGET a\r\nGET a\r\n",
         "*3\r\n$3\r\nGET\r\n$1\r\na\r\n$1\r\nb\r\n", "*2\r\n$3\r\nSET\r\n$1\r\na\r\n",
@@ -67,9 +74,10 @@ BOOST_AUTO_TEST_CASE(redis_gets_and_sets_are_read_once_all_of_them_is_there) {
 BOOST_AUTO_TEST_CASE(memcached_gets_and_sets_are_read_once_all_of_them_is_there) {
   reads_as(read_short_memcache, "get a\r\n", "a");
   reads_as(read_short_memcache, "set a 0 0 4\r\n1\r\n2\r\n", "a=1\r\n2");
+  reads_as(read_short_memcache, "set a 7 2592000 1\r\nx\r\n", "a=x,7,2592000000");
   reads_as(read_short_memcache, "get " + std::string(250, 'k') + "\r\n", std::string(250, 'k'));
   for (const std::string other :
-       {"get \r\n", "get a b\r\n", "get a\n", "gets a\r\n", "set a 1 0 1\r\nx\r\n",
+       {"get \r\n", "get a b\r\n", "get a\n", "gets a\r\n", "set a 0 2592001 1\r\nx\r\n",
         "set a 0 0 1 noreply\r\nx\r\n", "set a 0 0 1\r\nxyz\r\n", "set a 0 0 -1\r\n\r\n",
         "set  0 0 1\r\nx\r\n"}) {
     BOOST_TEST(read_by(read_short_memcache, other) == "-", other);
