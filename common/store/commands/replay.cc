@@ -129,7 +129,8 @@ void replay_writes(Program& program, Workspace& items) {
   std::optional<Changes> changes = run_jobs(program.requests, run, budget);
   items.budget().count_nested(budget);
   if (!changes) {
-    items.budget().refuse(budget.refusal());
+    budget.reason() == FailureReason::other ? items.budget().refuse(budget.refusal())
+                                            : items.budget().refuse(budget.reason());
     return;
   }
   if (hash_of_writes(*changes) != program.writes_hash) {
