@@ -39,7 +39,9 @@ def test_a_small_store_on_a_full_disk_finishes_a_long_write_refuses_the_next_and
     disk.skip_unless_mounted()
     replica = start_server(box, phase, data="small/data", sync="always")
     replica.comes_to_answer("PUT small 1", "OK$")
+    replica.pause()  # on a disk that fills slowly, it may use up its spare, and rightly refuse the first write
     box.run("dd", "if=/dev/zero", "of=small/filler", "bs=64k", status=1)
+    replica.resume()
 
     assert fill(replica).startswith("UNAVAILABLE the disk is full")
     assert replica.tell("GET small", "GET large1") == ["VALUE 1", f"VALUE {LARGE_VALUE}"]
@@ -47,6 +49,19 @@ def test_a_small_store_on_a_full_disk_finishes_a_long_write_refuses_the_next_and
     (box / "small/filler").unlink()
     replica.comes_to_answer("PUT small 2", "OK$")
     assert replica.stop() == 0
+
+
+@pytest.mark.deep
+def test_the_reserve_holds_a_long_write_after_the_replica_has_adapted_to_a_nearly_full_disk(box):
+    SmallDisk(box, "small").skip_unless_mounted()
+    replica = start_server(box, 3, data="small/data", sync="always")
+    replica.comes_to_answer("PUT small 1", "OK$")
+    box.run("dd", "if=/dev/zero", "of=small/filler", "bs=1M", "count=70")
+    Log(box / "server.log").shows("event=spare_copy_dropped")
+    box.run("dd", "if=/dev/zero", "of=small/rest", "bs=64k", status=1)
+
+    assert fill(replica).startswith("UNAVAILABLE the disk is full")
+    assert replica.tell("GET small") == ["VALUE 1"]
 
 
 @pytest.mark.deep

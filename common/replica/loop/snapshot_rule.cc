@@ -113,11 +113,12 @@ class DiskDecider {
   // --- how the space is shared ---
 
   /// Chooses the length of new journal segments. Short segments can be deleted sooner. Long
-  /// segments waste less space at their ends, and need fewer syncs.
+  /// segments waste less space at their ends, and need fewer syncs. The shortest segment has 1,280
+  /// KiB, because it may be the whole reserve, which must hold a value of 1 MiB with its headers.
   std::uint64_t segment_bytes() const {
     const std::uint64_t ample =
         is_only_filling() ? 4 * least_ : std::clamp(state_ / 4, least_, 2 * least_);
-    return std::bit_floor(std::clamp(usable_ / 8, least_ / 8, ample));
+    return std::max(std::bit_floor(std::min(usable_ / 8, ample)), least_ / 32 * 5);
   }
 
   DiskDecision decision_for(Step step) const {
