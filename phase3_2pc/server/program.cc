@@ -59,12 +59,12 @@ server::ReplicaProgress progress_of(const Replica& replica) {
           .store_items = state.size()};
 }
 
-/// An update needs every replica.
+/// An update needs every replica. In a new cluster, it also needs the founders' member list.
 bool can_serve(const Replica& replica) {
   const TwoPhaseReplica& mine = the(replica);
   return mine.serves() && !mine.compares_data() && mine.coordinator_runs() &&
          mine.participant_runs() && mine.peer_health().silent().empty() &&
-         mine.peer_health().full().empty();
+         mine.peer_health().full().empty() && !mine.awaits_feature_level();
 }
 
 }  // namespace

@@ -187,8 +187,10 @@ def test_founders_are_told_to_begin_again_if_one_loses_its_disk_too_early(box, r
     replicas[2].kill()
     shutil.rmtree(box / "data2")
     replicas.start(2, join=True)
-    one = replicas.start(1)
-    one.err.shows("the cluster can't begin: replica 2 .* the founders must begin again")
+    for _ in range(2):  # at its second start, replica 1 hears that replica 3 is a member
+        one = replicas.start(1)
+        one.err.shows("the cluster can't begin: replica 2 .* the founders must begin again")
+    assert not three.err.count("this replica serves")
     replicas[2].kill()
     shutil.rmtree(box / "data2")
     replicas.start(2)

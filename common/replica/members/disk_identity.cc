@@ -166,7 +166,9 @@ void DiskIdentity::on_handshake(Instant now, NodeId from, const Handshake& hands
   if (handshake.disk == 0 || from == self_) {
     return;
   }
-  has_heard_member_ = has_heard_member_ || handshake.state == DiskMemberState::member;
+  // If all founders are needed, a member without a list only waits for the other founders.
+  const bool has_begun = !options_.all_founders || handshake.list.cluster != 0;
+  has_heard_member_ |= handshake.state == DiskMemberState::member && has_begun;
   on_announcement(now, from, handshake);
   on_member_list(from, handshake, output);
   remember_start(from, handshake, output);

@@ -164,6 +164,23 @@ BOOST_AUTO_TEST_CASE(a_founder_keeps_waiting_for_peers_that_were_started_with_jo
   BOOST_TEST((machines.may_vote(1) && machines.may_vote(2) && machines.may_vote(3)));
 }
 
+// Node 3 becomes a member with the record of node 2's lost disk. The cluster has not begun, so node
+// 1 must not conclude that the cluster refuses its disk.
+BOOST_AUTO_TEST_CASE(with_all_founders_a_member_without_a_list_does_not_end_the_founding) {
+  FakeMachines machines{{.all_founders = true}};
+  machines.start(2, three);
+  machines.start(3, three);
+  machines.run(seconds{2});
+  machines.wipe(2);
+  machines.start(2, {{1}, {3}});
+  machines.start(1, three);
+  machines.run(seconds{2});
+  BOOST_TEST(machines.may_vote(3));
+  machines.connect(1, 3);
+  machines.run(seconds{2});
+  BOOST_TEST((machines.at(1).state() == DiskMemberState::founding));
+}
+
 BOOST_AUTO_TEST_CASE(a_founder_that_starts_late_records_the_disk_ids_of_the_existing_members) {
   FakeMachines machines;
   for (std::uint32_t node = 1; node <= 4; ++node) {
