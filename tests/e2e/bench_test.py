@@ -31,7 +31,7 @@ RUN_TIMEOUT_S = 300
 
 # For each group: how many goals it judges, and rows that it prints. N stands for a number.
 GROUPS = {
-    "counts": (3, ["instructions N N N", "- protocol N N N", "- apply N N N N N", "allocations N N N",
+    "counts": (3, ["instructions N N N", "- protocol N N N", "- apply N N N N N N", "allocations N N N",
                    "system calls N N N", "phase 5, read N"]),
     "replicas": (2, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
                      "after N writes N N N N", "five at once N",
@@ -57,9 +57,9 @@ GROUPS = {
     "overload": (18, ["capacity, writes a second N", "phase 3, 10 times: successful / capacity N", "skipped etcd:",
                       "| Raft | N | N / N / N |", "wrote"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
-    "pipelines": (5, ["Processor time, us a command ours baseline ours*8 baseline*8 redis", "ours / redis, INCR",
-                      "ours*8 / ours, SET", "ours / baseline, HSET", "ours*8 / baseline*8, SADD",
-                      "Redis is faster at"]),
+    "pipelines": (13, ["Processor time, us a command ours baseline ours*8 baseline*8 redis memcached",
+                       "SET with EX N N N N N -", "memcached's set with a lifetime N N N N - N",
+                       "The same, ours*8 / peer", "The same, baseline / peer", "The same, ours*8 / baseline*8"]),
     "baseline": (6, ["Baseline: Quintet", "Phase 2, rpc,", "baseline N", "ours / baseline N"]),
     "tcp": (6, ["ours N", "quiet N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
     "udp": (1, ["ours+ids N", "ours with IDs / memcached N", "ours / echo N"]),

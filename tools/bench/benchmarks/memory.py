@@ -30,7 +30,7 @@ ACCEPTS = 100_000
 def items(bench: Bench) -> None:
     starts: list[Callable[[Bench], Server | None]] = [
         *(functools.partial(start_default, is_baseline=each, threads=threads)
-          for threads in (1, MANY_THREADS) for each in bench.versions()),
+          for threads in (None, MANY_THREADS) for each in bench.versions()),
         start_redis, start_memcached]
     for count in bench.settings.items:
         for figure, words, fill, goal in (("bytes", "items", _fill, 0.999),

@@ -75,9 +75,7 @@ class Process:
 
     def cpu_us(self) -> float:
         """Processor time so far, in user mode and in the kernel."""
-        after_name = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
-        ticks = int(after_name[11]) + int(after_name[12])
-        return ticks * 1e6 / os.sysconf("SC_CLK_TCK")
+        return time.clock_gettime_ns(~self.pid << 3 | 2) / 1000  # the clock that clock_getcpuclockid() names
 
     def resident_bytes(self) -> int:
         """Resident memory, without the program's code."""

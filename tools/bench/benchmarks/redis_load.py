@@ -14,7 +14,7 @@ KEYS = 100_000
 KEYS_A_COMMAND = 500
 DEPTH = 16
 # For each test of redis-benchmark: a command that writes many of its keys, and the words for one key.
-TESTS = {"set": ("mset", "key:{key} xxx"), "incr": ("mset", "counter:{key} 1"),
+TESTS = {"get": ("mset", "key:{key} xxx"), "set": ("mset", "key:{key} xxx"), "incr": ("mset", "counter:{key} 1"),
          "hset": ("hset myhash", "element:{key} xxx"), "sadd": ("sadd myset", "element:{key}"),
          "zadd": ("zadd myzset", "{score} element:{key}")}
 
@@ -83,6 +83,15 @@ def seconds_of_pipeline(port: int, lines: str) -> float:
             if not answer.startswith((b":", b"+", b"*")):
                 raise Failure(f"the server at port {port} answers a pipeline with {answer!r}")
         return time.monotonic() - began
+
+
+def send_lines(port: int, lines: list[str]) -> None:
+    """Sends a pipeline of commands whose answers have one line each."""
+    with socket.create_connection((HOST, port), ANSWER_TIMEOUT_S) as link, link.makefile("rb") as answers:
+        link.sendall("".join(f"{line}\r\n" for line in lines).encode())
+        for line in lines:
+            if not (answer := answers.readline()).startswith((b":", b"+")):
+                raise Failure(f"the server at port {port} answers '{line[:40]}' with {answer!r}")
 
 
 def info(bench: Bench, port: int, before: str) -> int:

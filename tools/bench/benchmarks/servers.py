@@ -66,23 +66,23 @@ def start_ours(bench: Bench, *flags: str | int, name: str = "ours") -> Server:
     return start_server(bench, name, command, "line")
 
 
-def phase_1_name(is_baseline: bool = False, threads: int = 1) -> str:
-    return ("baseline" if is_baseline else "ours") + (f"*{threads}" if threads > 1 else "")
+def phase_1_name(is_baseline: bool = False, threads: int | None = None) -> str:
+    return ("baseline" if is_baseline else "ours") + (f"*{threads}" if threads else "")
 
 
-def start_default(bench: Bench, is_baseline: bool = False, threads: int = 1) -> Server:
-    """Phase 1 with default flags, except for its threads. So it logs each request."""
+def start_default(bench: Bench, is_baseline: bool = False, threads: int | None = None) -> Server:
+    """Phase 1 with default flags, so it logs each request. On its one core, the default is one thread."""
     name = phase_1_name(is_baseline, threads)
     command: Command = [bench.program("phase1_server", is_baseline), "--tcp", 0, "--udp", 0, "--resp", 0,
-                        "--threads", threads, "--log", log_of(bench, name)]
+                        "--memcache", 0, "--log", log_of(bench, name), *([f"--threads={threads}"] if threads else [])]
     return start_server(bench, name, command, "line")
 
 
-def start_ours_by_resp(bench: Bench, is_baseline: bool = False, threads: int = 1, launcher: Command = ()) -> Server:
+def start_ours_by_resp(bench: Bench, is_baseline: bool = False, launcher: Command = ()) -> Server:
     """Phase 1 without the request log. `launcher` stands before the server's command."""
-    name = phase_1_name(is_baseline, threads)
+    name = phase_1_name(is_baseline)
     command: Command = [*launcher, bench.program("phase1_server", is_baseline), "--tcp", "off", "--udp", "off",
-                        "--resp", 0, "--threads", threads, "--log", log_of(bench, name), "--log-level", "warn"]
+                        "--resp", 0, "--threads", 1, "--log", log_of(bench, name), "--log-level", "warn"]
     return start_server(bench, name, command, "resp")
 
 

@@ -2,6 +2,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from .pipelines import REDIS_CASES
 from .sentinel import CASES, OTHER_LIBRARIES
 
 # The page's name for each system of the groups. A reference is no store, so it never counts as the best.
@@ -122,8 +123,7 @@ TABLES = CLAIMS | {
           for load, words in (("resp", "GET and SET by `quintet bench`"), ("get", "GET"), ("set", "SET"))),
         Row("HSET, 1 in flight", "commands.hset"), Row("A one-line script, 1 in flight", "commands.script")]),
     "commands": Table("Processor time for a command, µs", ("ours", "ours*8", "redis"), [
-        *(Row(test.upper(), f"pipelines.{test}", 2) for test in ("set", "incr", "hset", "sadd", "zadd", "zincrby")),
-        Row("MGET of 10 keys", "pipelines.mget", 2)]),
+        Row(case.words, f"pipelines.{name}", 2) for name, case in REDIS_CASES.items()]),
     "memcache": Table("Requests a second", ("ours", "memcached"), [
         Row("memcached's protocol", "clients.memcache.ops_per_s")]),
     "rpc": Table("", ("ours", "asleep", "pool", "grpc", "thrift", "thrift_pool", "capnp", "asio"), [
