@@ -205,7 +205,7 @@ else
 	@$(BUILD)/bin/quintet_logs compare logs --html logs/report.html
 endif
 
-bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp,log SECONDS=3 ROUNDS=5
+bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp,udp SECONDS=3 ROUNDS=5
 	@tools/setup.sh bench $(if $(findstring rpc,$(or $(BENCH),rpc)),bench_rpc)
 	@$(MAKE) programs $(if $(findstring rpc,$(or $(BENCH),rpc)),peers) $(findstring gateway,$(or $(BENCH),gateway))
 	@tools/bench/run.py $(if $(BENCH),--groups $(BENCH)) $(if $(SECONDS),--seconds $(SECONDS)) \

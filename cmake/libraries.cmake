@@ -127,11 +127,7 @@ quintet_library(claims HAS tests/claims/ USES two_phase_sim paxos_sim raft_sim s
 quintet_program(claims_sim tests/claims/claims_main.cc USES claims)
 
 quintet_library(bench HAS tools/bench/ USES load)
-quintet_program(bench_asio_echo tools/bench/bench_asio_echo_main.cc USES bench)
-quintet_program(bench_bare tools/bench/bench_bare_main.cc USES bench)
-quintet_program(bench_echo tools/bench/bench_echo_main.cc USES bench)
 quintet_program(bench_first_write tools/bench/bench_first_write_main.cc USES bench)
-quintet_program(bench_floor tools/bench/bench_floor_main.cc USES bench)
 quintet_program(bench_journal tools/bench/bench_journal_main.cc USES bench replica_host)
 quintet_program(bench_paxos phase4_paxos/sim/bench_main.cc USES paxos os)
 quintet_program(bench_peer tools/bench/bench_peer_main.cc USES bench)

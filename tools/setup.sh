@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs missing Debian packages: setup.sh SET…, with the sets of packages_of(). Says what it installs.
 # GCC, CMake and Node.js must be there already: see toolchain.sh.
-# The sets test, test_deep, bench and lint also put packages for Node.js into build/npm.
+# The sets test, test_deep and lint also put packages for Node.js into build/npm.
 #
 # If it can't install, it names the packages. It then fails, unless only optional libraries or tools of the tests are
 # missing outside CI. It installs nothing in the environment of environment.yml, or on a system without dpkg.
@@ -34,8 +34,7 @@ packages_of() {
     package) echo "dpkg-dev file" ;;
     gateway) echo "libgrpc++-dev libprotozero-dev etcd-server etcd-client" ;;
     bench)
-      echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis php-cli php-predis ruby-redis valgrind"
-      echo "strace python3-grpcio"
+      echo "memcached redis-server redis-tools etcd-server python3 python3-grpcio strace valgrind"
       ;;
     bench_rpc)
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
@@ -215,9 +214,6 @@ case " $* " in
 esac
 case " $* " in
   *" test_deep "*) install_for_node socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8 ;;
-esac
-case " $* " in
-  *" bench "*) install_for_node redis@6 ioredis@6 ;;
 esac
 case " $* " in
   *" lint "*) install_for_node eslint@10 @eslint/js@10 globals@17 typescript@7 @types/node@26 ;;

@@ -1,6 +1,6 @@
 """Every group of `make bench` runs and prints its rows. No figure is judged.
 
-Each run sees only the peers that its test names. So it is equally short where etcd and ZooKeeper are installed.
+Each run sees only the peers that its test names. So it is equally short where etcd is installed.
 """
 import concurrent.futures
 import contextlib
@@ -16,61 +16,45 @@ import xml.etree.ElementTree
 
 import pytest
 
-from harness.needs import needs, needs_python
+from harness.needs import needs
 from harness.programs import BIN, ROOT
 from harness.sandbox import Sandbox
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 
 RUN = ROOT / "tools/bench/run.py"
-PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached", "env", "node", "ruby", "php")
-TOOLS = ("cc", "as", "ld", "valgrind", "vgdb")  # of the groups counts, syncs and overload
+PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached")
+TOOLS = ("env", "cc", "as", "ld", "valgrind", "vgdb")  # of the groups counts and overload
 GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
-RUNS_ALONE = "sentinel"  # beside three other groups, node-redis can take over 30 s to load and connect
 RUN_TIMEOUT_S = 300
 
 # For each group: how many goals it judges, and rows that it prints. N stands for a number.
 GROUPS = {
     "counts": (3, ["instructions N N N", "- protocol N N N", "- apply N N N N N N", "allocations N N N",
                    "system calls N N N", "phase 5, read N"]),
-    "replicas": (2, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
-                     "after N writes N N N N", "five at once N",
-                     "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
-    "wait": (6, ["256 clients N N N", "256 clients 0 0 0", "phase 5 / redis, writes/s, 64 clients N"]),
-    "sentinel": (12, ["freeze of the leader its own client N N the other clients N N",
-                      "phase 5: the longest of all, ms N", "lost disk of a follower N N N N N",
-                      "phase 4: Predis, ms N"]),
-    "commands": (33, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N",
-                      "phase 4: round trips of 40 pipelined scripts N"]),
-    "durable": (6, ["at feature level N N N -", "phase 5 / bare, 256 clients N", "phase 3 / phase 5, 64 clients N",
-                    "phase 5 / redis, -P 64 N", "the most while 256 clients write N N", "skipped etcd:"]),
+    "replicas": (0, ["64 clients read N N N", "Messages an operation", "after N writes N N N",
+                     "skipped etcd: etcd is missing"]),
+    "durable": (6, ["64 clients N N N", "pipelines of 16 N N N", "phase 5 / redis, pipelines of 16 N"]),
     "writes": (0, ["64 bytes N N N", "100 KiB N N N", "skipped etcd:"]),
     "paced": (0, ["1000 a second, 0 busy N N N", "6000 a second, 2 busy N N N"]),
-    "syncs": (8, ["read, median N N", "write, mean N N", "phase 5, a read, 100 writes a second N"]),
     "failover": (0, ["From kill -9", "From SIGSTOP", "phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
-    "watch": (8, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:",
-                  "phase 5, least turns to an equal share N"]),
+    "watch": (0, ["write to event at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:"]),
     "gateway": (0, ["skipped etcd:"]),
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
-    "lifetime": (5, ["p99.9 across a snapshot, ms N", "Restart, large / small N", "| Raft, ratio of the two | N",
-                     "skipped etcd:"]),
-    "overload": (18, ["capacity, writes a second N", "phase 3, 10 times: successful / capacity N", "skipped etcd:",
-                      "| Raft | N | N / N / N |", "wrote"]),
-    "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
+    "lifetime": (2, ["peak disk space, MB N", "restart, s N", "skipped etcd:"]),
+    "overload": (9, ["capacity, writes a second N N N", "phase 3, successful / capacity N", "skipped etcd:"]),
+    "rpc": (0, ["quiet N", "asleep N", "ours N", "$ quintet bench --target", "skipped the RPC peers:"]),
     "pipelines": (13, ["Processor time, us a command ours baseline ours*8 baseline*8 redis memcached",
                        "SET with EX N N N N N -", "memcached's set with a lifetime N N N N - N",
                        "The same, ours*8 / peer", "The same, baseline / peer", "The same, ours*8 / baseline*8"]),
     "baseline": (6, ["Baseline: Quintet", "Phase 2, rpc,", "baseline N", "ours / baseline N"]),
-    "tcp": (6, ["ours N", "quiet N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
-    "udp": (1, ["ours+ids N", "ours with IDs / memcached N", "ours / echo N"]),
-    "clients": (5, ["redis-benchmark -t get -P 16", "ours / redis N", "ours / memcached N"]),
-    "latency": (2, ["ours / echo, median latency N", "ours / echo, mean latency N"]),
-    "log": (1, ["quiet N", "ours lines written", "baseline lines written", "ours / baseline N"]),
+    "tcp": (3, ["ours N", "quiet N", "redis N", "memcached N", "ours / memcached N", "Our log: lines written"]),
+    "udp": (1, ["ours N", "quiet N", "ours / memcached N"]),
     "memory": (4, ["Memory, N items that expire:", "ours*8 N bytes an item",
                    "ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
-    "connections": (2, ["memcached N bytes a connection", "as fast as they come: N a second"]),
+    "connections": (1, ["memcached N bytes a connection"]),
 }
-WITH_BASELINE = ("pipelines", "log", "baseline")  # the same programs stand in for the other version
+WITH_BASELINE = ("pipelines", "baseline")  # the same programs stand in for the other version
 PRINT_KEPT = """
 from benchmarks.report import Report
 keep = Report.keep
@@ -80,13 +64,19 @@ def print_and_keep(report, figure, system, values):
 Report.keep = print_and_keep
 """
 BUSY_MACHINE = "import os; os.getloadavg = lambda: (3.0, 3.0, 3.0); run.machine.QUIET_WAIT_S = 0"
-SKIPPED_SYSTEMS = {"etcd", "etcd_quick", "gateway", "zookeeper", "grpc", "thrift", "thrift_pool", "capnp"}
+ALL_INSTALLED = "run.check_installed = lambda bench: None"
+FAILS_ONCE = """
+def fail(bench):
+    run.GROUPS["udp"] = run.sockets.udp
+    raise run.Failure("no luck")
+run.GROUPS["udp"] = fail
+"""
+SKIPPED_SYSTEMS = {"etcd", "etcd_quick", "gateway", "grpc", "thrift", "thrift_pool", "capnp"}
 
 
 @pytest.fixture(scope="module", autouse=True)
 def machine():
     needs("taskset", *PEERS, *TOOLS)
-    needs_python("redis")
     if len(os.sched_getaffinity(0)) < 2:
         pytest.skip("the benchmarks need two cores")
 
@@ -137,7 +127,7 @@ def tables(monkeypatch):
 def figures_of(tables, size):
     """Each figure and system that the page shows."""
     return [(row.figure.format(size), system)
-            for table in tables.values() for row in table.rows for system in table.systems]
+            for table in tables.values() for row in table.rows for system in table.systems_of(row)]
 
 
 @pytest.fixture(scope="module")
@@ -151,9 +141,7 @@ def outputs(request, machine):
     selected = [item.callspec.params["group"] for item in request.session.items
                 if item.function is test_a_group_prints_its_rows]
     with concurrent.futures.ThreadPoolExecutor(GROUPS_AT_ONCE) as pool:
-        alone = {group: pool.submit(output_of_group, group) for group in selected if group == RUNS_ALONE}
-        concurrent.futures.wait(alone.values())
-        yield alone | {group: pool.submit(output_of_group, group) for group in selected if group != RUNS_ALONE}
+        yield {group: pool.submit(output_of_group, group) for group in selected}
         pool.shutdown(cancel_futures=True)
 
 
@@ -172,8 +160,8 @@ def test_a_group_prints_its_rows(outputs, tables, group):
 
 
 def test_a_peer_that_is_not_installed_gives_status_1_after_the_other_rows():
-    output = output_of("--groups", "tcp,commands", peers=(), status=1)
-    assert "quiet / echo" in output and "ours / redis" not in output, output
+    output = output_of("--groups", "tcp,pipelines", peers=(), status=1)
+    assert "Our log:" in output and "ours / redis" not in output, output
     assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
 
 
@@ -191,14 +179,12 @@ def published(box, tables):
     for figure, system in figures_of(tables, size=5000):
         run.figures[figure][system] = [1000] if figure.startswith("memory.") else [1000, 1000, 1000]
     run.figures["writes.small"]["phase 5"] = [25360, 26800, 24100]
-    run.figures["tcp.16.ops_per_s"] = {system: [1000] * 11 for system in tables["pipelined"].systems} | {
-        "ours": [990] * 3 + [1200] * 8, "quiet": [990] * 2 + [1200] * 9}
-    run.figures["writes.large"]["phase 4"] = [700, 800, 900]
+    run.figures["tcp.pipelined.ops_per_s"] = {system: [1000] * 7 for system in tables["pipelined"].systems} | {
+        "ours": [990] * 2 + [1200] * 5, "quiet": [990] + [1200] * 6}
     run.figures["memory.5000.bytes"]["ours"] = [762]
-    run.figures["memory.5000.expiring"]["ours"] = [843]
     run.figures["failover.freeze"]["phase 5"] = [470, 470, 470]
-    run.figures["pipelines.zadd"]["redis"] = [3, 4, 2]
-    run.figures["tcp.16.generator_busy"]["ours"] = [1, 1, 1]
+    run.figures["pipelines.zadd"] = {"ours": [5], "ours*8": [1], "redis": [3, 4, 2]}
+    run.figures["tcp.pipelined.generator_busy"]["ours"] = [1, 1, 1]
     for page in pages.PAGES:
         box.write(page, (ROOT / page).read_bytes())
     pages.publish(run, box.folder)
@@ -217,50 +203,64 @@ def test_the_page_has_every_table_and_describes_the_run(published, tables):
 
 
 def test_the_page_has_no_goals_and_no_code_names(published):
-    assert not re.findall(r"\b(?:met|missed|goals?|ours|asleep|bare|ops_per_s|p\d\d_us)\b|\| phase \d", published[1])
+    assert not re.findall(r"\b(?:met|missed|goals?|ours|asleep|ops_per_s|p\d\d_us)\b|\| phase \d", published[1])
 
 
-def test_figures_and_ratios_have_their_spread_or_were_measured_once(published):
+def test_a_figure_has_its_spread_unless_it_was_measured_once(published):
     places = places_in(published[1])
     assert "| **25,360** (24,100 to 26,800) |" in places["writes"]
     assert "| 25.36 (24.10 to 26.80) |" in places["writes"]
-    assert "| Bytes, with 5,000 items stored | **762.0** | 1,000.0 |" in places["memory"]
-    assert [name for name, text in places.items() if "Measured once." in text] == ["memory"]
+    assert "| An item among 5,000 | **762.0** | 1,000.0 |" in places["memory"]
 
 
-def test_the_page_says_where_a_peer_is_ahead_and_where_the_client_was_the_limit(published):
+def test_the_page_says_where_a_peer_is_ahead_of_default_flags_and_where_the_client_was_the_limit(published):
     places = places_in(published[1])
     assert [name for name, text in places.items() if "is ahead" in text] == ["commands"]
     assert "**Redis is ahead of Quintet**" in places["commands"]
-    assert "| ZADD |" + " 1,000.00 (1,000.00 to 1,000.00) |" * 2 + " **3.00** (2.00 to 4.00) |" in places["commands"]
+    assert "| ZADD | 5.00 | 1.00 | **3.00** (2.00 to 4.00) | – |" in places["commands"]
     assert [name for name, text in places.items() if "†" in text] == ["pipelined"]
 
 
-def test_each_claim_of_the_readme_is_a_ratio_and_links_to_a_section_with_a_chart(published, box):
+def test_the_readme_has_four_lines_and_each_links_to_a_section_with_a_chart(published, box):
     claims = places_in(published[0])["headlines"]
-    assert "and 25 times" in claims and "76 % of Redis's; 84 % if" in claims and "25,360" not in claims, claims
-    assert "100 and 47 % if it falls silent" in claims, claims
-    assert "| Quintet beside Redis 8.8.0 and etcd 3.4.23 |" in claims, claims
-    sections = {text.partition("\n")[0].lower().replace(" ", "-"): text for text in published[1].split("\n## ")}
+    assert claims.count("\n- ") == 4 and "Raft completes 25 times as many" in claims, claims
+    assert "takes 76 % of" in claims, claims
+    assert "470 ms after it falls silent. etcd needs 1,000 ms" in claims, claims
+    sections = {text.partition("\n")[0].lower().replace(" ", "-"): text for text in published[1].split("\n### ")}
     whiskers = []
     for anchor in re.findall(r"BENCHMARKS.md#([\w-]+)", claims):
         [chart] = re.findall(r"\((charts/\w+.svg)\)", sections[anchor])
         whiskers.append(len(xml.etree.ElementTree.parse(box / "docs" / chart).findall("{*}path")))
-    assert whiskers == [5, 0, 4, 4]  # memory is measured once
+    assert whiskers == [4, 0, 4, 4]  # memory is measured once
 
 
 def test_a_rate_is_about_equal_if_its_quartiles_include_one(published):
     claims = places_in(published[0])["headlines"]
-    assert "| about equal to the rate of Redis, while it logs each request; 1.2 times Redis's" in claims, claims
-    assert "; 0.8 times and about equal to etcd's with 100 KiB" in claims, claims
+    assert "answers about as many [pipelined" in claims and "and 1.2 times as many without" in claims, claims
 
 
-def test_a_published_headline_has_eleven_rounds_although_the_run_has_fewer():
-    only_tcp = ("import os; os.getloadavg = lambda: (0, 0, 0); run.PUBLISHED_GROUPS = {'tcp'}\n"
-                "run.pages.publish = lambda report, root: None")
-    output = output_of("--publish", size=("--rounds", 2, "--seconds", 0.02), patch=only_tcp)
-    assert "in flight (ops_per_s, 2 rounds" in output and "16 deep (ops_per_s, 11 rounds" in output, output
-    assert "Settings: 11 rounds for the README's rates" in output, output
+def publishing(group, patch=""):
+    """The output of a published run that has only this group, and writes no page."""
+    only = (f"import os; os.getloadavg = lambda: (0, 0, 0); run.PUBLISHED_GROUPS = {{{group!r}}}\n"
+            f"run.pages.publish = lambda report, root: None\n{ALL_INSTALLED}\n{patch}")
+    return output_of("--publish", size=("--rounds", 2, "--seconds", 0.02), patch=only)
+
+
+def test_a_published_headline_has_seven_rounds_and_request_ids():
+    output = publishing("tcp")
+    assert " 1 in flight (ops_per_s, 2 rounds" in output and "16 in flight (ops_per_s, 7 rounds" in output, output
+    assert "Settings: 7 rounds for the README's rates" in output, output
+    assert re.search(r"\$ quintet bench --target line://\S+ --ids ", output), output
+
+
+def test_a_published_run_repeats_a_group_that_fails_and_says_so():
+    output = publishing("udp", FAILS_ONCE)
+    assert "bench: no luck\nRepeated after a failure: the group `udp`\n" in output, output
+
+
+def test_publishing_refuses_before_it_measures_if_a_peer_is_missing():
+    output = output_of("--publish", size=(), status=1)
+    assert output.startswith("skipped etcd:") and output.endswith("bench: --publish needs all peers\n"), output
 
 
 def test_a_busy_machine_gives_a_warning():
@@ -268,7 +268,7 @@ def test_a_busy_machine_gives_a_warning():
 
 
 def test_publishing_waits_for_a_busy_machine_and_then_refuses_before_it_measures():
-    output = output_of("--publish", size=(), patch=BUSY_MACHINE, status=1)
+    output = output_of("--publish", size=(), patch=f"{BUSY_MACHINE}\n{ALL_INSTALLED}", status=1)
     assert output.splitlines() == [
         "waiting up to 0 s for the load average to fall to 0.5",
         "bench: --publish needs a quiet machine, but the load average is 3.00: stop other work"]
@@ -301,8 +301,8 @@ def test_a_wrong_flag_gives_status_2(flags):
 
 
 def test_a_server_that_fails_gives_status_1_and_its_last_words():
-    output = output_of("--groups", "tcp", scripts={"bench_echo": "echo 'no memory' >&2; exit 3"}, status=1)
-    assert "bench: echo did not start (exit status 3)\n  no memory" in output, output
+    output = output_of("--groups", "tcp", scripts={"phase1_server": "echo 'no memory' >&2; exit 3"}, status=1)
+    assert "bench: ours did not start (exit status 3)\n  no memory" in output, output
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])

@@ -4,7 +4,7 @@ Usage: sentinel_clients.py python3-redis|jedis [AUTHORITY PASSWORD]
 
 For each line of input it writes until that succeeds, and prints the port that took the write. A line with
 PORT,PORT… first makes a new client with these sentinels. AUTHORITY is the file for TLS. The programs beside this one
-do the same with other libraries. They serve the benchmarks' group `sentinel`, and sentinel_test.py.
+do the same with other libraries. They serve sentinel_test.py.
 """
 import sys
 import threading

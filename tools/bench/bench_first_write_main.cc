@@ -5,6 +5,7 @@
 // A write that a server delays counts when it is done. A write without an answer is given up after
 // `--patience` and sent again, because it may have gone to the dead server.
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
 #include <atomic>
@@ -54,10 +55,13 @@ ByteView receive_some(int socket, std::array<char, 4096>& buffer) {
   return {buffer.data(), got > 0 ? static_cast<std::size_t>(got) : 0};
 }
 
+/// Each attempt is a new client, so that no answer is the repetition of an earlier one.
 bool line_writes(int socket) {
+  static std::atomic<unsigned> attempts{0};
+  const std::string id = "@" + std::to_string(getpid()) + "-" + std::to_string(++attempts) + ".1 ";
   Bytes answer;
   std::array<char, 4096> buffer;
-  if (!send_whole(socket, "PUT first-write done\n")) {
+  if (!send_whole(socket, id + "PUT first-write done\n")) {
     return false;
   }
   while (answer.find('\n') == Bytes::npos) {
@@ -67,7 +71,7 @@ bool line_writes(int socket) {
     }
     answer += some;
   }
-  return answer == "OK\n";
+  return answer == id + "OK\n";
 }
 
 bool etcd_writes(int socket) {

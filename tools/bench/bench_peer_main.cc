@@ -1,4 +1,4 @@
-// Puts the load of `quintet bench` on etcd, ZooKeeper or replicas of Redis, and prints the same
+// Puts the load of `quintet bench` on etcd or on replicas of Redis, and prints the same
 // numbers. Clients have one call each under way, over our own connections, which cost less than
 // the official libraries. Values that are read are compared with those that were written.
 #include <sys/epoll.h>
@@ -22,7 +22,6 @@
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
 #include "tools/bench/resp_calls.h"
-#include "tools/bench/zookeeper_calls.h"
 #include "tools/load/clients/load_driver.h"
 
 namespace {
@@ -194,7 +193,7 @@ int main(int argc, char** argv) {
   std::uint32_t seconds = 5;
   kv::host::Flags flags{"bench_peer", "Puts load on what `make bench` compares replicas with."};
   flags.add_positional("ADDRESSES", plan.target.endpoints, "the members' client addresses");
-  flags.add_choice("--dialect", plan.dialect, {"etcd", "zookeeper", "resp"}, "what they speak");
+  flags.add_choice("--dialect", plan.dialect, {"etcd", "resp"}, "what they speak");
   flags.topic("Load");
   flags.add("--wait", plan.wait_for, {0, 1000}, "resp: a WAIT for so many replicas after each SET");
   flags.add("--clients", plan.clients, {1, clients_max}, "each with one call under way");
@@ -222,9 +221,7 @@ int main(int argc, char** argv) {
   plan.connections = plan.connections > 0 ? plan.connections : plan.clients;
   std::signal(SIGPIPE, SIG_IGN);
   kv::host::raise_descriptor_limit();
-  const Outcome outcome = plan.dialect == "etcd"   ? play<EtcdCalls>(plan)
-                          : plan.dialect == "resp" ? play<RespCalls>(plan)
-                                                   : play<ZookeeperCalls>(plan);
+  const Outcome outcome = plan.dialect == "etcd" ? play<EtcdCalls>(plan) : play<RespCalls>(plan);
   if (outcome.first_error) {
     std::fprintf(stderr, "bench_peer: first error: %s\n", outcome.first_error->c_str());
   }

@@ -8,6 +8,7 @@ import collections
 import itertools
 import json
 import math
+import os
 import socket
 import sys
 import time
@@ -35,10 +36,12 @@ def line_put(address: str) -> Put:
     host, port = address.split(":")
 
     def put(key: bytes) -> tuple[Outcome, str]:
+        request_id = f"@{os.getpid()}-{key.decode()}.1 "  # each write is a client of its own
         try:
             with socket.create_connection((host, int(port)), TIMEOUT_S) as link, link.makefile() as answers:
-                link.sendall(b"PUT %s %s\n" % (key, VALUE))
-                answer = answers.readline().strip() or "UNKNOWN the server closed the connection"
+                link.sendall(b"%sPUT %s %s\n" % (request_id.encode(), key, VALUE))
+                line = answers.readline().removeprefix(request_id)
+                answer = line.strip() or "UNKNOWN the server closed the connection"
         except (TimeoutError, ConnectionResetError, BrokenPipeError) as error:
             return "unknown", str(error)
         if not (outcome := LINE_OUTCOMES.get(answer.split()[0])):

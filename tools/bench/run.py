@@ -16,40 +16,37 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import (backup, baseline, clients, commands, counts, defaults, durable, failover, gateway, lifetime,
-                        machine, memory, overload, pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait,
-                        watch)
-from benchmarks.bench import QUICK, ROOT, Bench, Settings
+from benchmarks import (backup, baseline, clusters, counts, durable, failover, gateway, lifetime, machine, memory,
+                        overload, pages, pipelines, replicas, rpc, servers, sockets, timing, watch, writes)
+from benchmarks.bench import PUBLISHED, QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 from benchmarks.tables import PUBLISHED_GROUPS
 
+# The groups that need most other programs come first, so that a broken one costs little time.
 GROUPS: dict[str, Callable[[Bench], None]] = {
+    "rpc": rpc.rpc,
+    "gateway": gateway.gateway,
+    "overload": overload.overload,
+    "connections": memory.connections,
+    "lifetime": lifetime.lifetime,
+    "backup": backup.backup,
+    "memory": memory.items,
     "tcp": sockets.tcp,
     "udp": sockets.udp,
-    "clients": clients.clients,
-    "latency": sockets.latency,
-    "log": sockets.log,
-    "memory": memory.items,
-    "connections": memory.connections,
-    "rpc": rpc.rpc,
-    "writes": defaults.writes,
-    "paced": defaults.paced,
-    "replicas": replicas.replicas,
-    "wait": wait.wait,
-    "failover": failover.failover,
-    "watch": watch.watch,
-    "gateway": gateway.gateway,
-    "sentinel": sentinel.sentinel,
-    "commands": commands.commands,
-    "backup": backup.backup,
-    "lifetime": lifetime.lifetime,
-    "counts": counts.counts,
-    "syncs": syncs.syncs,
-    "durable": durable.durable,
-    "overload": overload.overload,
     "pipelines": pipelines.pipelines,
+    "durable": durable.durable,
+    "watch": watch.watch,
+    "failover": failover.failover,
+    "replicas": replicas.replicas,
+    "writes": writes.writes,
+    "paced": writes.paced,
+    "counts": counts.counts,
     "baseline": baseline.baseline,
 }
+PUBLISHED_PEERS = (servers.REDIS, servers.REDIS_TOOLS, servers.MEMCACHED, clusters.ETCD, timing.COMPILER, timing.STRACE,
+                   overload.GRPC)
+PUBLISHED_PROGRAMS = ("quintet", "bench_first_write", "bench_peer", "bench_watch",
+                      *(f"phase{phase}_server" for phase in range(1, 6)))
 
 
 def group_names(text: str) -> list[str]:
@@ -89,17 +86,16 @@ def parse_flags() -> argparse.Namespace:
     flag("--keys", type=count_list, action="extend", dest="backup_keys", metavar="N,...",
          help=f"different keys of a load: the first N ({usual.keys}); store sizes for the group backup: all "
               f"({','.join(map(str, usual.backup_keys))})")
-    flag("--accept-seconds", type=seconds, metavar="SECONDS",
-         help=f"over which the group connections opens its 100,000 ({usual.accept_seconds})")
     flag("--programs", type=Path, default=ROOT / "build/bin", metavar="DIR",
          help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
     flag("--baseline", type=Path, metavar="DIR",
-         help="the programs of another version, whose servers take turns with ours in the groups counts, syncs, "
-              "durable, writes, paced, failover, log, memory, lifetime, overload, pipelines and baseline")
+         help="the programs of another version, whose servers take turns with ours in all groups but rpc, gateway, "
+              "connections, backup, tcp, udp and watch")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
     flag("--publish", action="store_true",
          help="waits for a quiet machine, measures all that the docs and the README show, and writes it there; "
-              f"the README's rates get at least {pages.HEADLINE_ROUNDS_MIN} rounds")
+              f"its defaults are {PUBLISHED.rounds} rounds of {PUBLISHED.seconds} s, and "
+              f"{PUBLISHED.headline_rounds_min} rounds for the README's rates; a group that fails is repeated once")
     flags = parser.parse_args()
     flags.groups = flags.groups or list(GROUPS)
     flags.items = flags.items and tuple(flags.items)
@@ -114,21 +110,38 @@ def settings_of(flags: argparse.Namespace) -> Settings:
     given = {name: value for name, value in vars(flags).items() if name in names and value is not None}
     if flags.backup_keys:
         given["keys"] = flags.backup_keys[0]
-    if flags.publish:
-        given["headline_rounds_min"] = pages.HEADLINE_ROUNDS_MIN
-    return dataclasses.replace(QUICK if flags.quick else Settings(), **given)
+    return dataclasses.replace(QUICK if flags.quick else PUBLISHED if flags.publish else Settings(), **given)
 
 
-def run(bench: Bench, groups: list[str]) -> None:
+def check_installed(bench: Bench) -> None:
+    """A published run fails now, and not at its end."""
+    for name in PUBLISHED_PROGRAMS:
+        bench.program(name)
+    if not all([*map(bench.has, PUBLISHED_PEERS), rpc.has_peers(bench), gateway.is_built(bench)]):
+        raise Failure("--publish needs all peers")
+
+
+def run_group(bench: Bench, group: str, may_repeat: bool) -> None:
+    bench.report.group, began = group, time.monotonic()
+    try:
+        with bench.scope():
+            GROUPS[group](bench)
+    except Failure as failure:
+        if not may_repeat:
+            raise
+        bench.report.line(f"bench: {failure}")
+        bench.report.fact("Repeated after a failure", f"the group `{group}`")
+        run_group(bench, group, may_repeat=False)
+    else:
+        bench.report.line(f"the group {group} took {time.monotonic() - began:.0f} s")
+
+
+def run(bench: Bench, groups: list[str], may_repeat: bool) -> None:
     began = time.monotonic()
-    for name in ("quintet", "bench_echo", "bench_asio_echo", "phase1_server", "phase2_server"):
-        bench.program(name)  # fails now, and not minutes into the run
     with bench.scope():
         machine.describe(bench)
     for group in groups:
-        bench.report.group = group
-        with bench.scope():
-            GROUPS[group](bench)
+        run_group(bench, group, may_repeat)
     bench.report.duration_s = time.monotonic() - began
     bench.report.summarize()
     if not bench.report.is_complete():
@@ -141,8 +154,9 @@ def main() -> None:
     try:
         bench = Bench(flags.programs.absolute(), settings_of(flags), flags.baseline and flags.baseline.absolute())
         if flags.publish:
+            check_installed(bench)
             machine.wait_until_quiet(bench.report)
-        run(bench, [group for group in flags.groups if group in PUBLISHED_GROUPS or not flags.publish])
+        run(bench, [group for group in flags.groups if group in PUBLISHED_GROUPS or not flags.publish], flags.publish)
         if flags.publish:
             pages.publish(bench.report, ROOT)
     except (Failure, OSError) as failure:

@@ -1,12 +1,12 @@
 """The benchmarks of `make bench`. The entry point is tools/bench/run.py.
 
-The groups are in sockets, clients, memory, rpc, replicas, wait, failover, watch, gateway, sentinel, commands,
-backup, lifetime, counts, syncs, durable, defaults, overload, pipelines and baseline. They share these modules:
+The groups are in sockets, pipelines, memory, rpc, writes, replicas, durable, failover, watch, gateway, backup,
+lifetime, overload, counts and baseline. They share these modules:
 
     bench       one run: its settings, programs, cores and scratch folder
     processes   starts programs, and ends them however the run ends
     servers     starts one server: ours, Redis or memcached
-    clusters    starts five replicas: ours, etcd or ZooKeeper
+    clusters    starts replicas: ours, etcd or Redis
     comparison  puts the same load on several servers in turns
     redis_load  puts load on a server by redis-benchmark
     timing      gives syncs a fixed length, and slows clocks

@@ -53,8 +53,7 @@ class _Replicas:
     def start(self, node: int, *flags: str) -> Process:
         return self.bench.start(f"member {node}", [
             self.bench.program(f"phase{self.phase}_server"), *self.identity(node), "--rpc", self.rpc[node],
-            "--tcp", self.tcp[node], "--udp", "off", "--log", log_of(self.bench, str(node)), "--log-level", "warn",
-            *flags])
+            "--tcp", self.tcp[node], "--udp", "off", "--log", log_of(self.bench, str(node)), *flags])
 
     def wait_for(self, node: int, line: str, answer: str) -> None:
         deadline = time.monotonic() + STEP_TIMEOUT_S
@@ -95,7 +94,7 @@ def _filled_backup(bench: Bench, keys: int) -> Path:
     file = bench.folder / "filled"
     with bench.scope():
         one = _Replicas(bench, 5, (1,))
-        one.start(1, "--sync", "never", "--snapshot-every", "64GiB")
+        one.start(1, "--sync", "never", "--snapshot-every", "64GiB", "--log-level", "warn")
         one.wait_for(1, "PUT first v", "OK")
         bench.load(f"line://{HOST}:{one.tcp[1]}", "--keys", keys, "--fill-only", "--clients", 8, "--depth", 256)
         said = bench.processes.run([bench.program("quintet"), "backup", "--servers", one.servers(), file])
@@ -144,8 +143,10 @@ def _timed_beside_writes(port: int, name: str, figures: dict[str, float]) -> Ite
     times, is_over = [time.monotonic()], threading.Event()
 
     def write() -> None:
+        sequence = 0
         while not is_over.wait(POLL_S):
-            if _ask(port, f"PUT probe{len(times) % 1000} v") == "OK":
+            sequence += 1
+            if _ask(port, f"@{name}.{sequence} PUT probe{sequence % 1000} v") == f"@{name}.{sequence} OK":
                 times.append(time.monotonic())
 
     writer = threading.Thread(target=write, daemon=True)

@@ -8,7 +8,7 @@ from .servers import Server, log_of, start_server
 RATIO_MIN = 0.95  # the rest is left for noise
 # For each phase: its listeners, and the loads by their scheme.
 PHASES: dict[int, tuple[Command, list[tuple[str, Load]]]] = {
-    1: (["--tcp", 0, "--udp", 0, "--resp", 0, "--threads", 1],
+    1: (["--tcp", 0, "--udp", 0, "--resp", 0],
         [("line", Load(50, 1)), ("line", Load(50, 16)), ("udp", Load(50, 1)), ("resp", Load(50, 16))]),
     2: (["--tcp", "off", "--udp", "off", "--rpc", 0], [("rpc", Load(1, 1)), ("rpc", Load(8, 8))]),
 }
@@ -33,6 +33,5 @@ def baseline(bench: Bench) -> None:
 
 def _start(bench: Bench, phase: int, is_baseline: bool) -> Server:
     name, (listeners, loads) = "baseline" if is_baseline else "ours", PHASES[phase]
-    command: Command = [bench.program(f"phase{phase}_server", is_baseline), *listeners,
-                        "--log", log_of(bench, name), "--log-level", "warn"]
+    command: Command = [bench.program(f"phase{phase}_server", is_baseline), *listeners, "--log", log_of(bench, name)]
     return start_server(bench, name, command, loads[0][0])

@@ -23,7 +23,6 @@ class Settings:
     headline_rounds_min: int = 1
     items: tuple[int, ...] = (1_000_000,)
     keys: int = 1000
-    accept_seconds: float = 60
     scale: float = 1  # of the times and counts that have no flag
     backup_keys: tuple[int, ...] = (1_000_000, 10_000_000)
     counted_phases: tuple[int, ...] = (5, 4, 3, 1)  # a server takes seconds to start under callgrind
@@ -39,8 +38,10 @@ class Settings:
         return max(1, round(count * self.scale))
 
 
-QUICK = Settings(seconds=0.05, rounds=1, items=(2000,), keys=100, accept_seconds=0.1, scale=0.02,
-                 backup_keys=(1000,), counted_phases=(5, 1))
+QUICK = Settings(seconds=0.05, rounds=1, items=(2000,), keys=100, scale=0.02, backup_keys=(1000,),
+                 counted_phases=(5, 1))
+# A published run must fit into 20 minutes on two cores. With 7 rounds, the quartiles leave out the best and the worst.
+PUBLISHED = Settings(seconds=1, rounds=3, headline_rounds_min=7, backup_keys=(1_000_000,))
 
 
 @dataclass(frozen=True)

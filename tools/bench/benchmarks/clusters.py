@@ -10,22 +10,21 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from .bench import HOST, Bench, Peer
-from .machine import package_version
 from .processes import WAIT_TIMEOUT_S, Command, Failure, Process
 from .rounds import Rounds
 from .servers import REDIS_SERVER, START_ATTEMPTS, log_of, ready_line, say_retry
 
 REPLICAS = 5
-ROLE_THREADS = "phase 4+"  # the name of Paxos with a thread for each role
-ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 WRITE_ATTEMPTS = 100
 WRITE_RETRY_S = 0.2
 GROWTH_WRITES = 3072  # 48 MiB, after which a small store's journal reuses segments of their full length
 GROWTH_VALUE_BYTES = 16 * 1024
 GROWTH_KEYS = 64
+GROWTH_CLIENTS = 8
+FILL_CLIENTS = 64
+WARM_UP_WRITES = 2000
 
 ETCD = Peer("etcd", ("etcd",))
-ZOOKEEPER = Peer("ZooKeeper", (ZOOKEEPER_JAR, "java"))
 
 
 @dataclass(frozen=True)
@@ -33,7 +32,7 @@ class Ports:
     """Of one member."""
     client: int
     peer: int
-    extra: int  # ours: HTTP; ZooKeeper: elections
+    extra: int  # ours: HTTP
 
 
 @dataclass(frozen=True)
@@ -45,7 +44,6 @@ class Member:
 class Cluster(abc.ABC):
     """One system. It has members only inside running()."""
     dialect: str  # as bench_peer and bench_first_write name it
-    has_reads = True
     first_write_timeout = "1s"  # of each attempt, while the members start
 
     def __init__(self, bench: Bench, name: str, size: int = REPLICAS) -> None:
@@ -88,15 +86,24 @@ class Cluster(abc.ABC):
         return self.bench.measure([*self._client(clients, seconds), "--clients", clients, "--gets", gets_percent,
                                    "--keys", keys or self.bench.settings.keys, *flags])
 
-    def write(self, clients: int, seconds: float, *flags: str | int, keys: int = 0) -> dict[str, float]:
-        """A load without reads. If any write fails, the report says so."""
-        figures = self.load(clients, 0, seconds, *flags, keys=keys)
+    def write(self, clients: int, *flags: str | int, keys: int = 0) -> dict[str, float]:
+        """One turn without reads. If any write fails, the report says so."""
+        figures = self.load(clients, 0, self.bench.settings.seconds, "--no-fill", *flags, keys=keys)
         if figures["errors"]:
             self.bench.report.row(self.name, f"errors with {clients} clients: {figures['errors']:.0f}")
         return figures
 
-    def grow_segments(self) -> None:
-        """Only Quintet's journal begins with small segments. Fill the keys after this."""
+    def fill(self, more_writes: int) -> None:
+        """Writes every key once, and then random keys."""
+        self.load(FILL_CLIENTS, 0, WAIT_TIMEOUT_S, "--ops", more_writes)
+
+    def warm_up(self) -> None:
+        """Every system gets the same writes. Afterwards all keys have values, and the leader is the first member."""
+        scaled = self.bench.settings.scaled_count
+        self.load(GROWTH_CLIENTS, 0, WAIT_TIMEOUT_S, "--no-fill", "--value", GROWTH_VALUE_BYTES,
+                  "--ops", scaled(GROWTH_WRITES), keys=GROWTH_KEYS)
+        self.fill(scaled(WARM_UP_WRITES))
+        self.put_leader_first()
 
     def counters(self) -> dict[str, float]:
         """What all members have used so far."""
@@ -153,42 +160,31 @@ class Cluster(abc.ABC):
 
 
 class Quintet(Cluster):
-    """Phase 2 is one server without a disk. Like the other systems it logs no requests, and Paxos has one thread."""
+    """Its flags only name ports and files, and its requests have IDs. Only the group `counts` changes that."""
     dialect = "line"
+    tuning: Command = ()
+    id_flags: Command = ("--ids",)
 
-    def __init__(self, bench: Bench, phase: int, syncs: bool = True, size: int = REPLICAS,
-                 role_threads: bool = False, launcher: Command = (), is_baseline: bool = False) -> None:
+    def __init__(self, bench: Bench, phase: int, size: int = REPLICAS, is_baseline: bool = False,
+                 launcher: Command = ()) -> None:
         """`launcher` stands before each server's command."""
-        name = ROLE_THREADS if role_threads else phase_name(phase, syncs, is_baseline)
-        super().__init__(bench, name, size if phase > 2 else 1)
+        super().__init__(bench, phase_name(phase, is_baseline), size)
         self.phase = phase
-        self.syncs = syncs
-        self.tuning: Command = ["--log-level", "warn", *(["--colocate"] if phase == 4 and not role_threads else [])]
-        self.launcher = launcher
         self.is_baseline = is_baseline
+        self.launcher = launcher
 
     def counters(self) -> dict[str, float]:
         metrics = "".join(http_get(member.ports.extra, "/metrics") for member in self.members)
         return {**super().counters(), "messages": _sum_of(metrics, "quintet_messages_sent_total"),
                 "syncs": _sum_of(metrics, "quintet_syncs_total")}
 
-    def grow_segments(self) -> None:
-        self.load(8, 0, WAIT_TIMEOUT_S, "--no-fill", "--value", GROWTH_VALUE_BYTES,
-                  "--ops", self.bench.settings.scaled_count(GROWTH_WRITES), keys=GROWTH_KEYS)
-
-    def feature_level(self) -> float:
-        return _sum_of(http_get(self.members[0].ports.extra, "/metrics"), r"quintet_feature_level\b")
-
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
-        own = ports[node]
-        command: Command = [self.bench.program(f"phase{self.phase}_server", self.is_baseline), "--rpc", own.peer]
-        if self.phase > 2:
-            peers = ",".join(f"{other}={HOST}:{each.peer}" for other, each in ports.items())
-            command = [*command, "--node", node, "--data", data, "--peers", peers]
-            self.bench.processes.run([*command, "--found"])
-            command = [*command, "--join", *([] if self.syncs else ["--sync", "never"])]
-        return [*self.launcher, *command, *self._client_flags(own.client), "--udp", "off", "--http", own.extra,
-                "--log", log_of(self.bench, str(node)), *self.tuning]
+        own, peers = ports[node], ",".join(f"{other}={HOST}:{each.peer}" for other, each in ports.items())
+        command: Command = [self.bench.program(f"phase{self.phase}_server", self.is_baseline), "--rpc", own.peer,
+                            "--node", node, "--data", data, "--peers", peers]
+        self.bench.processes.run([*command, "--found"])
+        return [*self.launcher, *command, "--join", *self._client_flags(own.client), "--udp", "off",
+                "--http", own.extra, "--log", log_of(self.bench, str(node)), *self.tuning]
 
     def _client_flags(self, port: int) -> Command:
         return ["--tcp", port]
@@ -199,18 +195,11 @@ class Quintet(Cluster):
         super()._wait_for_write()
 
     def _client(self, clients: int, seconds: float) -> Command:
-        return _line_client(self, seconds)
+        return [self.bench.program("quintet"), "bench", "--target", f"line://{self.addresses()}", *self.id_flags,
+                "--seconds", seconds]
 
     def _leads(self, member: Member) -> bool:
         return '"plays_leader": 1' in http_get(member.ports.extra, "/status")
-
-
-class DefaultQuintet(Quintet):
-    """Its flags only name ports and files."""
-
-    def __init__(self, bench: Bench, phase: int, size: int = REPLICAS, is_baseline: bool = False) -> None:
-        super().__init__(bench, phase, size=size, is_baseline=is_baseline)
-        self.tuning = []
 
 
 class QuintetByResp(Quintet):
@@ -226,30 +215,6 @@ class QuintetByResp(Quintet):
         return resp_client(self, seconds)
 
 
-class Bare(Cluster):
-    """bench_bare. Its clients are all at the first member, which leads."""
-    dialect = "line"
-    has_reads = False
-
-    def __init__(self, bench: Bench, syncs: bool = True) -> None:
-        super().__init__(bench, "bare" if syncs else "bare*")
-        self.syncs = syncs
-
-    def addresses(self) -> str:
-        return f"{HOST}:{self.members[0].ports.client}"
-
-    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
-        followers = ",".join(f"{HOST}:{each.client}" for other, each in ports.items() if other != node)
-        return [self.bench.program("bench_bare"), "--tcp", ports[node].client, "--file", data,
-                "--sync", "always" if self.syncs else "never", *(["--followers", followers] if node == 1 else [])]
-
-    def _client(self, clients: int, seconds: float) -> Command:
-        return _line_client(self, seconds)
-
-    def _leads(self, member: Member) -> bool:
-        return member == self.members[0]
-
-
 class Etcd(Cluster):
     dialect = "etcd"
 
@@ -258,6 +223,14 @@ class Etcd(Cluster):
         super().__init__(bench, name, size)
         self.tuning = tuning
         self.launcher = launcher
+
+    @contextlib.contextmanager
+    def _started(self) -> Iterator[None]:
+        """After SIGTERM, a leader would spend seconds looking for a successor."""
+        with super()._started():
+            yield
+            self.bench.processes.check()
+            self.bench.processes.kill(*(member.process for member in self.members))
 
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
         client_url, peer_url = f"http://{HOST}:{ports[node].client}", f"http://{HOST}:{ports[node].peer}"
@@ -274,33 +247,6 @@ class Etcd(Cluster):
 
     def _leads(self, member: Member) -> bool:
         return _sum_of(http_get(member.ports.client, "/metrics"), "etcd_server_is_leader") == 1
-
-
-class ZooKeeper(Cluster):
-    dialect = "zookeeper"
-
-    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
-        """A durable member, with the smallest heap that is enough for the work."""
-        data.mkdir()
-        (data / "myid").write_text(f"{node}\n")
-        lines = ["tickTime=500", "initLimit=20", "syncLimit=10", "admin.enableServer=false", "maxClientCnxns=0",
-                 "4lw.commands.whitelist=srvr", f"clientPortAddress={HOST}", f"dataDir={data}",
-                 f"clientPort={ports[node].client}",
-                 *(f"server.{other}={HOST}:{each.peer}:{each.extra}" for other, each in ports.items())]
-        config = data.with_suffix(".cfg")
-        config.write_text("\n".join(lines) + "\n")
-        return ["java", "-Xmx512m", "-cp", ZOOKEEPER_JAR, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
-
-    def _wait_for_write(self) -> None:
-        self._repeat_one_write()
-
-    def _client(self, clients: int, seconds: float) -> Command:
-        """Each client has its own session. ZooKeeper answers a session in order, so sharing one delays reads."""
-        return [self.bench.program("bench_peer"), self.addresses(), "--dialect", self.dialect,
-                "--seconds", math.ceil(seconds)]
-
-    def _leads(self, member: Member) -> bool:
-        return "Mode: leader" in _ask(member.ports.client, "srvr")
 
 
 class DurableRedis(Cluster):
@@ -327,23 +273,13 @@ class DurableRedis(Cluster):
         return member == self.members[0]
 
 
-def phase_name(phase: int, syncs: bool = True, is_baseline: bool = False) -> str:
-    return f"{'baseline' if is_baseline else 'phase'} {phase}{'' if syncs else '*'}"
+def phase_name(phase: int, is_baseline: bool = False) -> str:
+    return f"{'baseline' if is_baseline else 'phase'} {phase}"
 
 
-def is_built(bench: Bench, phase: int) -> bool:
-    """If not, the report says that the phase is skipped."""
-    return bench.has(Peer(phase_name(phase), (str(bench.programs / f"phase{phase}_server"),)), remedy="make")
-
-
-def our_clusters(bench: Bench, *phases: int, syncs: bool = True) -> list[Cluster]:
-    """Those whose server is built."""
-    return [Quintet(bench, phase, syncs) for phase in phases if is_built(bench, phase)]
-
-
-def default_clusters(bench: Bench, *phases: int, size: int = REPLICAS) -> list[Cluster]:
+def our_clusters(bench: Bench, *phases: int, size: int = REPLICAS) -> list[Cluster]:
     """Each is followed by the baseline's, if the run has one."""
-    return [DefaultQuintet(bench, phase, size, is_baseline) for phase in phases for is_baseline in bench.versions()]
+    return [Quintet(bench, phase, size, is_baseline) for phase in phases for is_baseline in bench.versions()]
 
 
 def show_beside_baseline(bench: Bench, rounds: Rounds, rows: dict[str, str]) -> None:
@@ -362,33 +298,15 @@ def etcd_cluster(bench: Bench, size: int = REPLICAS) -> list[Cluster]:
     return [Etcd(bench, "etcd", size)]
 
 
-def zookeeper_cluster(bench: Bench) -> list[Cluster]:
-    """Prints its version. Empty if it is not installed."""
-    if not bench.has(ZOOKEEPER):
-        return []
-    bench.report.fact("Versions", f"ZooKeeper {package_version(bench, 'zookeeper')}")
-    return [ZooKeeper(bench, "zookeeper")]
-
-
 def resp_client(cluster: Cluster, seconds: float, *flags: str | int) -> Command:
     return [cluster.bench.program("bench_peer"), cluster.addresses(), "--dialect", cluster.dialect,
             "--seconds", math.ceil(seconds), *flags]
 
 
-def _line_client(cluster: Cluster, seconds: float) -> Command:
-    return [cluster.bench.program("quintet"), "bench", "--target", f"line://{cluster.addresses()}",
-            "--seconds", seconds]
-
-
-def _ask(port: int, request: str) -> str:
-    """All that the server sends before it closes the connection."""
-    with socket.create_connection((HOST, port), WAIT_TIMEOUT_S) as connection, connection.makefile() as answer:
-        connection.sendall(request.encode())
-        return answer.read()
-
-
 def http_get(port: int, path: str) -> str:
-    return _ask(port, f"GET {path} HTTP/1.0\r\nHost: {HOST}\r\n\r\n")
+    with socket.create_connection((HOST, port), WAIT_TIMEOUT_S) as connection, connection.makefile() as answer:
+        connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {HOST}\r\n\r\n".encode())
+        return answer.read()
 
 
 def _sum_of(metrics: str, name: str) -> float:

@@ -3,7 +3,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from .bench import Bench
-from .processes import Command, Cores, text_of
+from .processes import Command, text_of
 from .rounds import Rounds, spread
 from .servers import Server
 
@@ -12,12 +12,10 @@ LOAD_BUSY_MAX = 0.95  # above this share of its core, the load limits the rate
 
 @dataclass(frozen=True)
 class Load:
-    """Closed-loop clients. The last three fields are the run's, unless they are given."""
+    """Closed-loop clients."""
     clients: int
     depth: int
-    seconds: float = 0
-    rounds: int = 0
-    cores: Cores = ()
+    rounds: int = 0  # if not the run's
 
 
 @dataclass(frozen=True)
@@ -26,22 +24,21 @@ class Case:
     server: Server
     scheme: str | None = None  # if not the server's own
     flags: tuple[str, ...] = ()  # for `quintet bench`
-    suffix: str = ""  # tells two cases of one server apart
     own_client: Callable[[Server, Load, float], Command] | None = None  # replaces `quintet bench`; gets the seconds
 
     @property
     def name(self) -> str:
-        return self.server.name + self.suffix
+        return self.server.name
 
 
 def compare(bench: Bench, title: str, figure: str, cases: Sequence[Case], load: Load) -> Rounds:
     """Prints a row with `figure` for each case, and returns all figures. One case must be named "ours"."""
-    count, seconds = load.rounds or bench.settings.rounds, load.seconds or bench.settings.seconds
+    count, seconds = load.rounds or bench.settings.rounds, bench.settings.seconds
     bench.report.heading(f"{title} ({figure}, {count} rounds of {seconds:g} s: median, least ... most)")
     rounds = Rounds()
     for _ in range(count):
         for case in cases:
-            rounds.add(case.name, bench.measure(_client(bench, case, load, seconds), load.cores or bench.load_cores))
+            rounds.add(case.name, bench.measure(_client(bench, case, load, seconds), bench.load_cores))
     for case in cases:
         bench.report.row(case.name, _summary(rounds, case.name, figure))
     [ours] = [case for case in cases if case.name == "ours"]
@@ -56,8 +53,8 @@ def _client(bench: Bench, case: Case, load: Load, seconds: float) -> Command:
 
 
 def _flags(bench: Bench, case: Case, load: Load, seconds: float) -> Command:
-    return ["--target", case.server.target(case.scheme), *case.flags, "--keys", bench.settings.keys,
-            "--clients", load.clients, "--depth", load.depth, "--seconds", seconds]
+    return ["--target", case.server.target(case.scheme), *case.server.id_flags(case.scheme), *case.flags,
+            "--keys", bench.settings.keys, "--clients", load.clients, "--depth", load.depth, "--seconds", seconds]
 
 
 def _summary(rounds: Rounds, name: str, figure: str) -> str:

@@ -5,7 +5,8 @@ would ring, and batches would shrink.
 """
 # The counts are sums over all replicas, and instructions count only in user mode. Only the steady state counts, after a
 # warm-up; it includes the opening of the load's connections. Readings of the clock are left out. System calls depend
-# most on the size of batches, and so vary most between runs. The clients send no request IDs.
+# most on the size of batches, and so vary most between runs. The servers log no requests, Paxos has
+# all its roles on one thread, and the clients send no request IDs.
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -17,7 +18,7 @@ from .processes import Command, Process
 from .redis_load import DEPTH, TESTS, fill, pipelined
 from .report import at_most
 from .rounds import Rounds
-from .servers import REDIS_TOOLS, start_ours_by_resp
+from .servers import REDIS_TOOLS, start_quiet
 from .stages import OTHER, STAGES, by_stage
 from .timing import COMPILER, Timing
 
@@ -115,8 +116,7 @@ def _by_lines(bench: Bench, system: System, launcher: Command,
             bench.report.row(cluster.name, f"errors in the case '{case.name}': {figures['errors']:.0f}")
         return max(int(figures["ops"]), 1)
 
-    cluster = Quintet(bench, system.phase, size=bench.settings.scaled_count(REPLICAS), launcher=launcher,
-                      is_baseline=is_baseline)
+    cluster = _tuned(Quintet(bench, system.phase, bench.settings.scaled_count(REPLICAS), is_baseline, launcher))
     with cluster.running():
         cluster.load(WRITE.clients, 0, LOAD_TIMEOUT_S, "--fill-only", "--timeout", f"{LOAD_TIMEOUT_S}s")
         cluster.put_leader_first()
@@ -126,8 +126,7 @@ def _by_lines(bench: Bench, system: System, launcher: Command,
 @contextlib.contextmanager
 def _by_resp(bench: Bench, system: System, launcher: Command,
              is_baseline: bool) -> Iterator[tuple[list[Process], Load]]:
-    cluster = QuintetByResp(bench, system.phase, size=bench.settings.scaled_count(3), launcher=launcher,
-                            is_baseline=is_baseline)
+    cluster = _tuned(QuintetByResp(bench, system.phase, bench.settings.scaled_count(3), is_baseline, launcher))
     with cluster.running():
         cluster.put_leader_first()
         yield [member.process for member in cluster.members], _filled(bench, system, cluster.members[0].ports.client)
@@ -136,8 +135,14 @@ def _by_resp(bench: Bench, system: System, launcher: Command,
 @contextlib.contextmanager
 def _phase_1(bench: Bench, system: System, launcher: Command,
              is_baseline: bool) -> Iterator[tuple[list[Process], Load]]:
-    server = start_ours_by_resp(bench, launcher=launcher, is_baseline=is_baseline)
+    server = start_quiet(bench, is_baseline, launcher)
     yield [server.process], _filled(bench, system, server.port("resp"))
+
+
+def _tuned(cluster: Quintet) -> Quintet:
+    cluster.tuning = ["--log-level", "warn", *(["--colocate"] if cluster.phase == 4 else [])]
+    cluster.id_flags = ()
+    return cluster
 
 
 def _filled(bench: Bench, system: System, port: int) -> Load:

@@ -1,10 +1,8 @@
 """The group `failover`: the time from the leader's crash or silence to the next write, beside etcd."""
-import os
-import signal
 import time
 
 from .bench import Bench
-from .clusters import Cluster, Etcd, Member, default_clusters, etcd_cluster, phase_name, show_beside_baseline
+from .clusters import Cluster, Etcd, Member, etcd_cluster, our_clusters, phase_name, show_beside_baseline
 from .processes import Command, Failure
 from .report import at_most
 from .rounds import Rounds, spread
@@ -18,7 +16,7 @@ RAFTS_TIMEOUTS: Command = ["--election-timeout", 400, "--heartbeat-interval", 50
 
 
 def failover(bench: Bench) -> None:
-    clusters = default_clusters(bench, 4, 5)
+    clusters = our_clusters(bench, 4, 5)
     if etcd := etcd_cluster(bench):
         clusters += [*etcd, Etcd(bench, "etcd_quick", tuning=RAFTS_TIMEOUTS)]
     count, rounds = bench.settings.scaled_count(FAILOVERS), Rounds()
@@ -44,9 +42,7 @@ def _fail_leader(bench: Bench, cluster: Cluster, fault: str) -> float:
         leader = _wait_for_leader(cluster)
         cluster.members.remove(leader)
         figures = cluster.first_write("--kill", leader.process.pid, *(["--freeze"] if fault == "freeze" else []))
-        if leader.process.is_running():
-            os.kill(leader.process.pid, signal.SIGKILL)  # a frozen process does not act on SIGTERM
-        bench.processes.stop(leader.process)  # its end is no failure
+        bench.processes.kill(leader.process)  # a frozen process does not act on SIGTERM
         return figures["first_write_ms"]
 
 

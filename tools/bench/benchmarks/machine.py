@@ -2,7 +2,6 @@
 import os
 import re
 import shlex
-import shutil
 import sys
 import time
 from pathlib import Path
@@ -31,7 +30,7 @@ def wait_until_quiet(report: Report) -> None:
 def describe(bench: Bench) -> None:
     say, run, settings = bench.report.fact, bench.processes.run, bench.settings
     peer = [f"REDIS_SERVER={Path(REDIS_SERVER).name}"] if os.environ.get("REDIS_SERVER") else []
-    say("Command", f"`{shlex.join([*peer, 'tools/bench/run.py', *sys.argv[1:]])}`")
+    say("Command", f"`{shlex.join([*peer, 'tools/bench/run.py', *_flags_without_folder()])}`")
     say("Settings", f"{settings.rounds} rounds of {settings.seconds:g} s a system, over {settings.keys:,} keys")
     if settings.headline_rounds() > settings.rounds:
         say("Settings", f"{settings.headline_rounds()} rounds for the README's rates")
@@ -48,10 +47,10 @@ def describe(bench: Bench) -> None:
         bench.report.line("warning: this machine is busy, which disturbs the ratios, and the absolute figures more")
 
 
-def package_version(bench: Bench, package: str) -> str:
-    if not shutil.which("dpkg-query"):
-        return "of an unknown version"
-    return bench.processes.run(["dpkg-query", "-W", "-f", "${Version}", package])
+def _flags_without_folder() -> list[str]:
+    """The folder of our programs means nothing on another machine."""
+    return [word for before, word in zip(sys.argv, sys.argv[1:])
+            if before != "--programs" and not word.startswith("--programs")]
 
 
 def _commit(bench: Bench) -> str:

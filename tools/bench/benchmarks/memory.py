@@ -1,7 +1,6 @@
-"""The groups `memory` and `connections`: the bytes for an item and for an idle connection, and a flood of accepts."""
+"""The groups `memory` and `connections`: the bytes for an item and for an idle connection."""
 import functools
 import json
-import resource
 import socket
 import time
 from collections.abc import Callable
@@ -9,9 +8,8 @@ from collections.abc import Callable
 from .bench import HOST, Bench
 from .processes import WAIT_TIMEOUT_S, Failure
 from .report import at_most
-from .rounds import Rounds, quotient
-from .servers import (CONNECTIONS_MAX, MANY_THREADS, Server, installed, start_default, start_echo, start_memcached,
-                      start_ours, start_redis)
+from .rounds import Rounds
+from .servers import MANY_THREADS, Server, installed, start_memcached, start_phase_1, start_redis
 
 SETTLE_S = 2  # after the fill, a server may still move and free memory
 READ_BACK_S = 1
@@ -21,15 +19,13 @@ VALUE = "v" * 64
 EXPIRING_WRITES = {
     "resp": (f"*5\r\n$3\r\nSET\r\n$16\r\nkey:{{:012}}\r\n$64\r\n{VALUE}\r\n$2\r\nEX\r\n$4\r\n3600\r\n", b"+OK\r\n"),
     "memcache": (f"set key:{{:012}} 0 3600 64\r\n{VALUE}\r\n", b"STORED\r\n")}
-IDLE_CONNECTIONS = 10_000
+IDLE_CONNECTIONS = 5000
 IDLE_S = 2
-SPARE_FILES = 100
-ACCEPTS = 100_000
 
 
 def items(bench: Bench) -> None:
     starts: list[Callable[[Bench], Server | None]] = [
-        *(functools.partial(start_default, is_baseline=each, threads=threads)
+        *(functools.partial(start_phase_1, is_baseline=each, threads=threads)
           for threads in (None, MANY_THREADS) for each in bench.versions()),
         start_redis, start_memcached]
     for count in bench.settings.items:
@@ -58,9 +54,9 @@ def _bytes_per_item(bench: Bench, server: Server, count: int, fill: Callable[[Be
 
 def _fill(bench: Bench, server: Server, count: int) -> None:
     """It also checks that the server has kept the items."""
-    bench.load(server.target(), "--keys", count, "--fill-only")
-    reads = bench.load(server.target(), "--keys", count, "--no-fill", "--gets", 100, "--depth", 16,
-                       "--seconds", bench.settings.scaled_seconds(READ_BACK_S))
+    bench.load(server.target(), *server.id_flags(), "--keys", count, "--fill-only")
+    reads = bench.load(server.target(), *server.id_flags(), "--keys", count, "--no-fill", "--gets", 100,
+                       "--depth", 16, "--seconds", bench.settings.scaled_seconds(READ_BACK_S))
     if reads["errors"]:
         raise Failure(f"{server.name} lost items: {json.dumps(reads)}")
 
@@ -78,37 +74,18 @@ def _fill_expiring(_: Bench, server: Server, count: int) -> None:
 
 def connections(bench: Bench) -> None:
     count = bench.settings.scaled_count(IDLE_CONNECTIONS)
-    _check_file_limit(count)
     bench.report.heading(f"{count:,} connections, each served once and then held")
-    ours = start_ours(bench, "--connections-max", CONNECTIONS_MAX)
-    servers = installed(ours, start_echo(bench), start_redis(bench), start_memcached(bench))
+    servers = installed(start_phase_1(bench), start_redis(bench), start_memcached(bench))
     each = {server.name: _bytes_per_connection(bench, server, count) for server in servers}
     bench.report.judge("ours, bytes a connection beyond the kernel's", each["ours"], at_most(1023), digits=0)
-    _accepts(bench, ours)
-
-
-def _check_file_limit(count: int) -> None:
-    _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if limit != resource.RLIM_INFINITY and limit <= count + SPARE_FILES:
-        raise Failure(f"{count:,} connections need a file limit above {count + SPARE_FILES:,} (ulimit -Hn: {limit})")
 
 
 def _bytes_per_connection(bench: Bench, server: Server, count: int) -> float:
     held = bench.load(server.target(), "--idle", count, "--seconds", bench.settings.scaled_seconds(IDLE_S),
                       "--watch", server.process.pid)
+    if held["served"] < count:
+        raise Failure(f"{server.name} served only {held['served']} of {count} connections: is `ulimit -Hn` higher?")
     each = (held["resident_after_bytes"] - held["resident_before_bytes"]) / count
-    bench.report.row(server.name, f"{each:12.0f} bytes a connection"
-                                  f"  (served {held['served']}, errors {held['errors']}, lost {held['lost']})")
+    bench.report.row(server.name, f"{each:12.0f} bytes a connection")
     bench.report.keep("bytes", server.name, [each])
     return each
-
-
-def _accepts(bench: Bench, ours: Server) -> None:
-    count, seconds = bench.settings.scaled_count(ACCEPTS), bench.settings.accept_seconds
-    bench.report.heading(f"{count:,} connections opened, served once and closed, evenly over {seconds:g} s")
-    paced = bench.load(ours.target(), "--accepts", count, "--seconds", seconds, "--watch", ours.process.pid)
-    bench.report.line(f"  {json.dumps(paced)}")
-    bench.report.judge("connections that were not served", paced["errors"], at_most(0), digits=0)
-    flood = bench.load(ours.target(), "--accepts", count, "--seconds", 0, "--watch", ours.process.pid)
-    rate = quotient(count, flood["seconds"])
-    bench.report.line(f"  as fast as they come: {rate:.0f} a second, errors {flood['errors']}")

@@ -12,11 +12,10 @@ from .charts import chart
 from .comparison import LOAD_BUSY_MAX
 from .report import Report
 from .rounds import is_about_one, median, quotients, spread
-from .tables import CLAIMS, CONSENSUS, NAMES, OURS, PEERS, REFERENCES, TABLES, Row, Table
+from .tables import CLAIMS, NAMES, OURS, PEERS, TABLES, VARIANTS, Row, Table
 
 PAGES = ("README.md", "docs/BENCHMARKS.md")
 PLACE = re.compile(r"^(<!-- make bench: (\S+) -->\n).*?^(<!-- end -->)$", re.MULTILINE | re.DOTALL)
-HEADLINE_ROUNDS_MIN = 11  # of a rate, so that its quartiles mean something
 SYSTEM_COLUMNS_MAX = 5  # a table with more systems gives each a row
 
 
@@ -39,40 +38,30 @@ def _facts(report: Report) -> str:
 
 
 def _headlines(report: Report) -> str:
-    def ratios(claim: str, figure: str, system: str) -> list[float]:
-        table = CLAIMS[claim]
-        [row] = [row for row in table.rows if row.per and row.figure.endswith(figure)]
-        return _values(report, table, _for_each_size(report, row)[0])[system]
+    def values(claim: str, row: int = 0) -> dict[str, list[float]]:
+        return _values(report, CLAIMS[claim], _for_each_size(report, CLAIMS[claim].rows[row])[0])
 
-    def rate(claim: str, figure: str, *systems: str) -> str:
-        """The words before "the rate of"."""
-        return " and ".join("about equal to" if is_about_one(each) else f"{_two_digits(median(each))} times"
-                            for each in (ratios(claim, figure, system) for system in systems))
+    def as_many(claim: str, system: str, peer: str) -> str:
+        ratios = quotients(values(claim)[system], values(claim)[peer])
+        return "about as many" if is_about_one(ratios) else f"{_two_digits(median(ratios))} times as many"
 
-    def percent(claim: str, figure: str, *systems: str) -> str:
-        return " and ".join(_two_digits(100 * median(ratios(claim, figure, system))) for system in systems) + " %"
+    def ms(row: int, system: str) -> str:
+        return f"{_two_digits(median(values('failover', row)[system]))} ms"
 
-    page = PAGES[1]
-    peers = [version for version in report.facts.get("Versions", []) if version.startswith(("Redis", "etcd"))]
-    title = f"Quintet beside {' and '.join(peers) or 'its peer'}"
-    return markdown([
-        ["Measured with default flags, unless the row names one", title],
-        [f"[Pipelined requests]({page}#pipelined-requests), one core and `--threads 1`, in its own protocol",
-         f"{rate('pipelined', 'ops_per_s', 'ours')} the rate of Redis, while it logs each request; "
-         f"{rate('pipelined', 'ops_per_s', 'quiet')} Redis's with `--log-level warn`"],
-        [f"[Memory for a small item]({page}#memory-for-an-item), with `--threads 1`",
-         f"{percent('memory', 'bytes', 'ours')} of Redis's; "
-         f"{percent('memory', 'expiring', 'ours')} if the item expires"],
-        [f"[Durable writes]({page}#durable-writes) of Paxos and Raft, three replicas on one machine",
-         f"{rate('writes', 'small', *CONSENSUS)} the rate of etcd with values of 64 bytes; "
-         f"{rate('writes', 'large', *CONSENSUS)} etcd's with 100 KiB"],
-        [f"[Failover]({page}#failover) of Paxos and Raft, until the next write",
-         f"{percent('failover', 'kill', *CONSENSUS)} of etcd's time if the leader's process is killed; "
-         f"{percent('failover', 'freeze', *CONSENSUS)} if it falls silent, because their timeouts are shorter"]])
+    page, memory = PAGES[1], values("memory")
+    memory_percent = _two_digits(100 * median(quotients(memory["ours"], memory["redis"])))
+    return "\n".join([
+        f"- One server answers {as_many('pipelined', 'ours', 'redis')} [pipelined requests]({page}#pipelined-requests) "
+        f"as Redis, and {as_many('pipelined', 'quiet', 'redis')} without its request log.",
+        f"- A small item takes {memory_percent} % of the [memory]({page}#memory-for-an-item) that it takes in Redis.",
+        f"- Raft completes {as_many('writes', 'phase 5', 'etcd')} [durable writes]({page}#durable-writes) as etcd, "
+        f"and Paxos {as_many('writes', 'phase 4', 'etcd')}.",
+        f"- Raft [writes again]({page}#failover) {ms(1, 'phase 5')} after its leader is killed, and {ms(0, 'phase 5')} "
+        f"after it falls silent. etcd needs {ms(1, 'etcd')} and {ms(0, 'etcd')}."])
 
 
 def _two_digits(value: float) -> str:
-    return f"{float(f'{value:.2g}'):g}"
+    return f"{float(f'{value:.2g}'):,g}"
 
 
 def _chart(report: Report, table: Table) -> str:
@@ -85,20 +74,19 @@ def _chart(report: Report, table: Table) -> str:
 
 
 def _table(report: Report, table: Table) -> str:
-    grid, counts = [[table.title, *(NAMES[system] for system in table.systems)]], set()
+    grid = [[table.title, *(NAMES[system] for system in table.systems)]]
     ahead: set[str] = set()  # the peers that beat Quintet in some row
     for row in (sized for row in table.rows for sized in _for_each_size(report, row)):
         values = _values(report, table, row)
         best = _best(table, row, values)
-        grid.append([row.words, *(_cell(report, row, system, values[system], system in best) for system in values)])
-        counts |= set(map(len, values.values()))
+        grid.append([row.words, *(_cell(report, row, system, values[system], system in best) if system in values
+                                  else "–" for system in table.systems)])
         if not any(system in OURS for system in best):
             ahead |= {PEERS[system] for system in best}
-    notes = ["Measured once."] if counts == {1} else []
-    notes += [f"**{peer} is ahead of Quintet** where its figure is bold." for peer in sorted(ahead)]
+    notes = [f"**{peer} is ahead of Quintet** where its figure is bold." for peer in sorted(ahead)]
     if any("†" in cell for cells in grid for cell in cells):
         notes.append("† The client's core was the limit.")
-    text = markdown(grid if len(table.systems) <= SYSTEM_COLUMNS_MAX else [list(column) for column in zip(*grid)])
+    text = _markdown(grid if len(table.systems) <= SYSTEM_COLUMNS_MAX else [list(column) for column in zip(*grid)])
     return f"{text}\n\n{' '.join(notes)}".rstrip()
 
 
@@ -114,14 +102,14 @@ def _values(report: Report, table: Table, row: Row) -> dict[str, list[float]]:
     """For each system, one number a round."""
     measured = report.figures[row.figure]
     return {system: quotients(measured[system], measured[row.per]) if row.per
-            else [row.factor * value for value in measured[system]] for system in table.systems}
+            else [row.factor * value for value in measured[system]] for system in table.systems_of(row)}
 
 
 def _best(table: Table, row: Row, values: dict[str, list[float]]) -> list[str]:
     """The systems with the best median as it is printed. Only absolute figures beside a peer are ranked."""
-    if row.per or not any(system in PEERS for system in values):
+    if row.per or not row.is_ranked or not any(system in PEERS for system in values):
         return []
-    medians = {system: round(median(each), row.digits) for system, each in values.items() if system not in REFERENCES}
+    medians = {system: round(median(each), row.digits) for system, each in values.items() if system not in VARIANTS}
     best = (max if row.is_rate(table.title) else min)(medians.values())
     return [system for system, value in medians.items() if value == best]
 
@@ -135,6 +123,6 @@ def _cell(report: Report, row: Row, system: str, values: Sequence[float], is_bes
     return f"{text} †" if median(busy) > LOAD_BUSY_MAX and not row.per else text
 
 
-def markdown(grid: Sequence[Sequence[str]]) -> str:
+def _markdown(grid: Sequence[Sequence[str]]) -> str:
     head, *rows = (f"| {' | '.join(cells)} |" for cells in grid)
     return "\n".join([head, "|---" * len(grid[0]) + "|", *rows])

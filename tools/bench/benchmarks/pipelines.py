@@ -19,7 +19,7 @@ from .processes import WAIT_TIMEOUT_S, Failure
 from .redis_load import DEPTH, KEYS, KEYS_A_COMMAND, send_lines
 from .report import at_least
 from .rounds import Rounds
-from .servers import (MANY_THREADS, REDIS_TOOLS, Server, installed, phase_1_name, start_default, start_memcached,
+from .servers import (MANY_THREADS, REDIS_TOOLS, Server, installed, phase_1_name, start_memcached, start_phase_1,
                       start_redis)
 
 CONNECTIONS = 50  # as redis-benchmark has
@@ -65,7 +65,7 @@ Prepare = Callable[[Bench, Server, Case], Send]  # fills the store
 def pipelines(bench: Bench) -> None:
     if not bench.has(REDIS_TOOLS):
         return
-    ours = [start_default(bench, is_baseline, threads)
+    ours = [start_phase_1(bench, is_baseline, threads)
             for threads in (None, MANY_THREADS) for is_baseline in bench.versions()]
     redis, memcached, rounds = start_redis(bench), start_memcached(bench), Rounds()
     for name in REDIS_CASES:

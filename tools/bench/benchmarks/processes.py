@@ -1,7 +1,5 @@
 """Starts programs, and ends each by its process ID: after a measurement, after a failure, and after a signal."""
 import contextlib
-import os
-import select
 import shlex
 import signal
 import subprocess
@@ -63,16 +61,6 @@ class Process:
                 raise self.failure(otherwise)
             time.sleep(POLL_S)
 
-    def ask(self, line: str) -> str:
-        """Gives a line to a program that talks, and returns the one line that it answers."""
-        assert self.child.stdin and self.child.stdout
-        os.write(self.child.stdin.fileno(), f"{line}\n".encode())
-        answers = select.poll()
-        answers.register(self.child.stdout, select.POLLIN)
-        if not (answers.poll(1000 * WAIT_TIMEOUT_S) and (answer := self.child.stdout.readline())):
-            raise self.failure("does not answer")
-        return answer.decode()
-
     def cpu_us(self) -> float:
         """Processor time so far, in user mode and in the kernel."""
         return time.clock_gettime_ns(~self.pid << 3 | 2) / 1000  # the clock that clock_getcpuclockid() names
@@ -94,11 +82,11 @@ class Supervisor:
             if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
                 signal.signal(number, self._on_signal)
 
-    def start(self, name: str, command: Command, folder: Path, cores: Cores = (), talks: bool = False) -> Process:
-        """Starts a program that runs until stop(), or until the end of the scope. If it `talks`, see Process.ask()."""
+    def start(self, name: str, command: Command, folder: Path, cores: Cores = ()) -> Process:
+        """Starts a program that runs until stop(), or until the end of the scope."""
         with (open(folder / f"{name}.out", "wb") as output, open(folder / f"{name}.err", "wb") as errors,
               self._signals_deferred()):
-            child = _spawn(command, cores, subprocess.PIPE if talks else output, errors, has_input=talks)
+            child = _spawn(command, cores, output, errors)
             self._running.append(Process(name, child, folder))
         return self._running[-1]
 
@@ -122,6 +110,12 @@ class Supervisor:
             for process in processes:
                 _wait_or_kill(process)
                 self._running.remove(process)
+
+    def kill(self, *processes: Process) -> None:
+        """As stop(), by SIGKILL."""
+        for process in processes:
+            process.child.kill()
+        self.stop(*processes)
 
     @contextlib.contextmanager
     def scope(self) -> Iterator[None]:
@@ -168,10 +162,9 @@ class Supervisor:
 
 
 def _spawn(command: Command, cores: Cores, output: IO[bytes] | int,
-           errors: IO[bytes] | int | None, has_input: bool = False) -> subprocess.Popen[bytes]:
+           errors: IO[bytes] | int | None) -> subprocess.Popen[bytes]:
     pinned = ["taskset", "-c", ",".join(map(str, cores))] if cores else []
-    return subprocess.Popen(pinned + words_of(command), stdin=subprocess.PIPE if has_input else subprocess.DEVNULL,
-                            stdout=output, stderr=errors)
+    return subprocess.Popen(pinned + words_of(command), stdin=subprocess.DEVNULL, stdout=output, stderr=errors)
 
 
 def _wait_or_kill(process: Process) -> None:

@@ -5,8 +5,7 @@ import socket
 import time
 
 from .bench import HOST, Bench
-from .processes import Command, Cores, Failure, Process
-from .rounds import quotient
+from .processes import Command, Failure
 
 WARM_UP_S = 0.3
 ANSWER_TIMEOUT_S = 30
@@ -32,57 +31,24 @@ def fill(bench: Bench, port: int, test: str) -> None:
     for first in range(0, len(keys), KEYS_A_COMMAND):
         text = " ".join(words.format(key=f"{key:012}", score=scores.randrange(KEYS))
                         for key in keys[first:first + KEYS_A_COMMAND])
-        seconds_of(port, *command.split(), *text.split())
+        send_lines(port, [f"{command} {text}"])
 
 
-def one_turn(bench: Bench, server: Process, port: int, load: Command, cores: Cores = ()) -> dict[str, float]:
-    """The commands a second, and the server's processor time for each."""
-    def counts() -> tuple[float, ...]:
-        return info(bench, port, "total_commands_processed:"), time.monotonic(), server.cpu_us()
+def commands_per_s(bench: Bench, port: int, load: Command) -> float:
+    """The server's INFO counts them, because redis-benchmark can't run for a given time."""
+    def counts() -> tuple[float, float]:
+        info = bench.processes.run(["redis-cli", "-e", "-h", HOST, "-p", port, "info"])
+        if not (found := re.search(r"total_commands_processed:(\d+)", info)):
+            raise Failure(f"the server at port {port} has no total_commands_processed in its INFO")
+        return int(found[1]), time.monotonic()
 
-    with bench.scope():
-        start_load(bench, port, load, cores)
+    with bench.scope():  # it fails if redis-benchmark ends, as it does after an error from the server
+        bench.start("redis-benchmark", ["redis-benchmark", "-h", HOST, "-p", port, "-l", *load])
         time.sleep(bench.settings.scaled_seconds(WARM_UP_S))
         before = counts()
         time.sleep(bench.settings.seconds)
-        done, seconds, cpu_us = (now - then for now, then in zip(counts(), before))
-    return {"ops_per_s": done / seconds, "cpu_us": quotient(cpu_us, done)}
-
-
-def start_load(bench: Bench, port: int, load: Command, cores: Cores = ()) -> Process:
-    """It ends by itself only if the server answers with an error. Then its scope fails."""
-    return bench.start(f"redis-benchmark at port {port}", ["redis-benchmark", "-h", HOST, "-p", port, "-l", *load],
-                       cores)
-
-
-def ask(bench: Bench, port: int, *words: str) -> str:
-    return bench.processes.run(["redis-cli", "-e", "-h", HOST, "-p", port, *words])
-
-
-def seconds_of(port: int, *words: str) -> float:
-    """How long one command takes. Its answer must be one line."""
-    request = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-    with socket.create_connection((HOST, port), ANSWER_TIMEOUT_S) as link, link.makefile("rb") as answers:
-        link.sendall(b"PING\r\n")
-        answers.readline()
-        began = time.monotonic()
-        link.sendall(request.encode())
-        answer = answers.readline()
-        took = time.monotonic() - began
-    if not answer.startswith((b":", b"+")):
-        raise Failure(f"the server at port {port} answers {words[0]} with {answer!r}")
-    return took
-
-
-def seconds_of_pipeline(port: int, lines: str) -> float:
-    """How long the requests in these lines take together. Their answers must hold no bulk string."""
-    with socket.create_connection((HOST, port), ANSWER_TIMEOUT_S) as link, link.makefile("rb") as answers:
-        began = time.monotonic()
-        link.sendall(f"{lines}PING\n".encode())
-        while (answer := answers.readline()) != b"+PONG\r\n":
-            if not answer.startswith((b":", b"+", b"*")):
-                raise Failure(f"the server at port {port} answers a pipeline with {answer!r}")
-        return time.monotonic() - began
+        done, seconds = (now - then for now, then in zip(counts(), before))
+    return done / seconds
 
 
 def send_lines(port: int, lines: list[str]) -> None:
@@ -92,11 +58,3 @@ def send_lines(port: int, lines: list[str]) -> None:
         for line in lines:
             if not (answer := answers.readline()).startswith((b":", b"+")):
                 raise Failure(f"the server at port {port} answers '{line[:40]}' with {answer!r}")
-
-
-def info(bench: Bench, port: int, before: str) -> int:
-    """The number that follows these characters in INFO."""
-    found = re.search(before + r"(\d+)", ask(bench, port, "info"))
-    if not found:
-        raise Failure(f"the server at port {port} has no number after '{before}' in its INFO")
-    return int(found[1])

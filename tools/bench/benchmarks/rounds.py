@@ -19,8 +19,8 @@ def spread(values: Sequence[float]) -> tuple[float, float, float]:
 
 
 def is_about_one(ratios: Sequence[float]) -> bool:
-    """Whether 1 lies between the quartiles. It needs two ratios or more."""
-    lower, _, upper = statistics.quantiles(ratios)
+    """Whether 1 lies between the quartiles. A single ratio is its own quartiles."""
+    lower, _, upper = statistics.quantiles(ratios) if len(ratios) > 1 else [*ratios] * 3
     return lower <= 1 <= upper
 
 

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from .bench import HOST, Bench, Peer
-from .processes import Command, Cores, Failure, Process
+from .processes import Command, Failure, Process
 
 START_ATTEMPTS = 3  # for example, the UDP port of a free TCP port may be in use
-CONNECTIONS_MAX = 19_000
+CONNECTIONS_MAX = 10_000  # our default
 MANY_THREADS = 8  # a laptop's default
 
 REDIS_SERVER = os.environ.get("REDIS_SERVER") or "redis-server"
@@ -20,8 +20,9 @@ REDIS_TOOLS = Peer("redis-benchmark", ("redis-benchmark", "redis-cli"))
 MEMCACHED = Peer("memcached", ("memcached",))
 
 # The scheme of a target of `quintet bench`, and the listener that it connects to.
-LISTENERS = {"line": "tcp", "echo": "tcp", "udp": "udp", "echo-udp": "udp", "rpc": "rpc", "resp": "resp",
-             "memcache": "memcache", "memcache-udp": "memcache-udp"}
+LISTENERS = {"line": "tcp", "udp": "udp", "rpc": "rpc", "resp": "resp", "memcache": "memcache",
+             "memcache-udp": "memcache-udp"}
+SCHEMES_WITH_IDS = ("line", "udp", "rpc")
 
 
 @dataclass(frozen=True)
@@ -38,6 +39,10 @@ class Server:
         scheme = scheme or self.scheme
         return f"{scheme}://{self.addresses[LISTENERS[scheme]]}"
 
+    def id_flags(self, scheme: str | None = None) -> list[str]:
+        """With these, `quintet bench` gives its requests IDs where our clients do."""
+        return ["--ids"] if (scheme or self.scheme) in SCHEMES_WITH_IDS else []
+
     def port(self, listener: str) -> int:
         return int(self.addresses[listener].rpartition(":")[2])
 
@@ -49,9 +54,9 @@ def ready_line(process: Process) -> str:
     return str(pattern.findall(process.output())[0])
 
 
-def start_server(bench: Bench, name: str, command: Command, scheme: str, cores: Cores = ()) -> Server:
+def start_server(bench: Bench, name: str, command: Command, scheme: str) -> Server:
     """For a server that prints a ready line."""
-    process = bench.start(name, command, cores or bench.server_cores)
+    process = bench.start(name, command, bench.server_cores)
     return Server(process, dict(re.findall(r"(\w+)=(\S+)", ready_line(process))), scheme)
 
 
@@ -59,35 +64,19 @@ def log_of(bench: Bench, name: str) -> Path:
     return bench.folder / f"{name}.log"
 
 
-def start_ours(bench: Bench, *flags: str | int, name: str = "ours") -> Server:
-    """Phase 1, with one thread and without the request log."""
-    command: Command = [bench.program("phase1_server"), "--tcp", 0, "--udp", 0, "--threads", 1,
-                        "--log", log_of(bench, name), "--log-level", "warn", *flags]
-    return start_server(bench, name, command, "line")
-
-
 def phase_1_name(is_baseline: bool = False, threads: int | None = None) -> str:
     return ("baseline" if is_baseline else "ours") + (f"*{threads}" if threads else "")
 
 
-def start_default(bench: Bench, is_baseline: bool = False, threads: int | None = None) -> Server:
-    """Phase 1 with default flags, so it logs each request. On its one core, the default is one thread."""
-    name = phase_1_name(is_baseline, threads)
-    command: Command = [bench.program("phase1_server", is_baseline), "--tcp", 0, "--udp", 0, "--resp", 0,
-                        "--memcache", 0, "--log", log_of(bench, name), *([f"--threads={threads}"] if threads else [])]
-    return start_server(bench, name, command, "line")
+def start_phase_1(bench: Bench, is_baseline: bool = False, threads: int | None = None) -> Server:
+    """It has default flags, so it logs each request. On its one core, the default is one thread."""
+    return _start_phase_1(bench, phase_1_name(is_baseline, threads), is_baseline,
+                          ["--threads", threads] if threads else [])
 
 
-def start_ours_by_resp(bench: Bench, is_baseline: bool = False, launcher: Command = ()) -> Server:
+def start_quiet(bench: Bench, is_baseline: bool = False, launcher: Command = ()) -> Server:
     """Phase 1 without the request log. `launcher` stands before the server's command."""
-    name = phase_1_name(is_baseline)
-    command: Command = [*launcher, bench.program("phase1_server", is_baseline), "--tcp", "off", "--udp", "off",
-                        "--resp", 0, "--threads", 1, "--log", log_of(bench, name), "--log-level", "warn"]
-    return start_server(bench, name, command, "resp")
-
-
-def start_echo(bench: Bench) -> Server:
-    return start_server(bench, "echo", [bench.program("bench_echo"), "--tcp", 0, "--udp", 0], "echo")
+    return _start_phase_1(bench, "quiet", is_baseline, ["--log-level", "warn"], launcher)
 
 
 def start_redis(bench: Bench) -> Server | None:
@@ -115,6 +104,12 @@ def installed(*servers: Server | None) -> list[Server]:
 
 def say_retry(failure: Failure) -> None:
     print(f"bench: {failure}\nbench: trying other ports", file=sys.stderr)
+
+
+def _start_phase_1(bench: Bench, name: str, is_baseline: bool, flags: Command, launcher: Command = ()) -> Server:
+    command: Command = [*launcher, bench.program("phase1_server", is_baseline), "--tcp", 0, "--udp", 0, "--resp", 0,
+                        "--memcache", 0, "--log", log_of(bench, name), *flags]
+    return start_server(bench, name, command, "line")
 
 
 def _start_on_free_port(bench: Bench, name: str, command_for: Callable[[int], Command]) -> tuple[Process, str]:

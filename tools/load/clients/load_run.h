@@ -1,9 +1,8 @@
 // One thread that simulates many clients, and costs less than any server.
 //
 // Everything possible is prepared in advance (see Workload). A batch needs one send, usually one
-// receive, and one look at the clock. epoll is edge-triggered. docs/BENCHMARKS.md has the
-// generator's own limit. Each run reports how busy the generator was: near 1, the result is the
-// generator's limit, not the server's.
+// receive, and one look at the clock. epoll is edge-triggered. Each run reports how busy the
+// generator was: near 1, the result is the generator's limit, not the server's.
 #pragma once
 
 #include <memory>

@@ -1,15 +1,14 @@
-"""The groups `writes` and `paced`: durable writes with default flags, at full speed and at fixed rates."""
+"""The groups `writes` and `paced`: durable writes at full speed and at fixed rates."""
 import itertools
 import sys
 
 from .bench import Bench
-from .clusters import Cluster, default_clusters, etcd_cluster, phase_name, show_beside_baseline
+from .clusters import Cluster, etcd_cluster, our_clusters, phase_name, show_beside_baseline
 from .report import at_least
 from .rounds import Rounds
 
 SIZE = 3
 CLIENTS = 64
-WARM_UP_S = 0.5
 LARGE_BYTES = 100 * 1024
 LARGE_CLIENTS = 16
 LARGE_KEYS = 100
@@ -21,44 +20,42 @@ BUSY_PROCESSES = (0, 2)
 
 
 def writes(bench: Bench) -> None:
-    clusters = default_clusters(bench, 4, 5, 3, size=SIZE) + etcd_cluster(bench, SIZE)
+    clusters = our_clusters(bench, 4, 5, 3, size=SIZE) + etcd_cluster(bench, SIZE)
     rounds, rows = Rounds(), {"small": "64 bytes", "large": "100 KiB"}
     for _ in range(bench.settings.headline_rounds()):
         for cluster in clusters:
             with cluster.running():
-                rounds.add(cluster.name, {"small": _small_writes(bench, cluster),
-                                          "large": _large_writes(bench, cluster)})
+                rounds.add(cluster.name, {"small": _small_writes(cluster), "large": _large_writes(bench, cluster)})
     report = bench.report
     report.keep_all(rounds)
     report.table("Writes a second, three replicas", rounds, [cluster.name for cluster in clusters], rows, digits=0)
-    report.heading("With default flags, as ratios")
+    report.heading("Three replicas, as ratios")
     for name in map(phase_name, (4, 5)):
         for figure, words in rows.items():
             report.judge(f"{name} / etcd, {words}", rounds.ratio(name, "etcd", figure), at_least(3))
     show_beside_baseline(bench, rounds, rows)
 
 
-def _small_writes(bench: Bench, cluster: Cluster) -> float:
-    cluster.grow_segments()
-    cluster.load(CLIENTS, 0, bench.settings.scaled_seconds(WARM_UP_S))
-    return _measure(cluster, CLIENTS)["ops_per_s"]
+def _small_writes(cluster: Cluster) -> float:
+    cluster.warm_up()
+    return cluster.write(CLIENTS)["ops_per_s"]
 
 
 def _large_writes(bench: Bench, cluster: Cluster) -> float:
     keys = bench.settings.scaled_count(LARGE_KEYS)
     cluster.load(LARGE_CLIENTS, 0, WARM_UP_TIMEOUT_S, "--value", LARGE_BYTES, "--no-fill",
                  "--ops", bench.settings.scaled_count(LARGE_WARM_UP_WRITES), keys=keys)
-    return _measure(cluster, LARGE_CLIENTS, "--value", LARGE_BYTES, "--ops", LARGE_WRITES_MAX, keys=keys)["ops_per_s"]
+    return cluster.write(LARGE_CLIENTS, "--value", LARGE_BYTES, "--ops", LARGE_WRITES_MAX, keys=keys)["ops_per_s"]
 
 
 def paced(bench: Bench) -> None:
     """A change that raises the top rate can make a lightly loaded cluster slower. This group shows that."""
-    clusters, rounds = default_clusters(bench, 4, 5, 3), Rounds()
+    clusters, rounds = our_clusters(bench, 4, 5, 3), Rounds()
     cases = {f"{rate} a second, {busy} busy": (busy, rate) for busy, rate in itertools.product(BUSY_PROCESSES, RATES)}
     for _ in range(bench.settings.rounds):
         for cluster in clusters:
             with cluster.running():
-                cluster.grow_segments()
+                cluster.warm_up()
                 rounds.add(cluster.name, {words: _median_us(bench, cluster, *case) for words, case in cases.items()})
     rows = {words: words for words in cases}
     bench.report.table("Median latency, us, five replicas", rounds, [each.name for each in clusters], rows, digits=0)
@@ -69,8 +66,4 @@ def _median_us(bench: Bench, cluster: Cluster, busy_processes: int, rate: int) -
     with bench.scope():
         for number in range(busy_processes):
             bench.start(f"busy {number}", [sys.executable, "-c", "while True: pass"])
-        return _measure(cluster, CLIENTS, "--rate", rate)["p50_us"]
-
-
-def _measure(cluster: Cluster, clients: int, *flags: str | int, keys: int = 0) -> dict[str, float]:
-    return cluster.write(clients, cluster.bench.settings.seconds, "--no-fill", *flags, keys=keys)
+        return cluster.write(CLIENTS, "--rate", rate)["p50_us"]
