@@ -43,7 +43,8 @@ def _headlines(report: Report) -> str:
 
     def as_many(claim: str, system: str, peer: str) -> str:
         ratios = quotients(values(claim)[system], values(claim)[peer])
-        return "about as many" if is_about_one(ratios) else f"{_two_digits(median(ratios))} times as many"
+        factor = _two_digits(median(ratios))
+        return "about as many" if factor == "1" or is_about_one(ratios) else f"{factor} times as many"
 
     def ms(row: int, system: str) -> str:
         return f"{_two_digits(median(values('failover', row)[system]))} ms"
@@ -51,8 +52,9 @@ def _headlines(report: Report) -> str:
     page, memory = PAGES[1], values("memory")
     memory_percent = _two_digits(100 * median(quotients(memory["ours"], memory["redis"])))
     return "\n".join([
-        f"- One server answers {as_many('pipelined', 'ours', 'redis')} [pipelined requests]({page}#pipelined-requests) "
-        f"as Redis, and {as_many('pipelined', 'quiet', 'redis')} without its request log.",
+        f"- On one core, a server answers {as_many('pipelined', 'ours', 'redis')} "
+        f"[pipelined requests]({page}#pipelined-requests) as Redis, "
+        f"and {as_many('pipelined', 'quiet', 'redis')} without its request log.",
         f"- A small item takes {memory_percent} % of the [memory]({page}#memory-for-an-item) that it takes in Redis.",
         f"- Raft completes {as_many('writes', 'phase 5', 'etcd')} [durable writes]({page}#durable-writes) as etcd, "
         f"and Paxos {as_many('writes', 'phase 4', 'etcd')}.",
@@ -83,7 +85,8 @@ def _table(report: Report, table: Table) -> str:
                                   else "–" for system in table.systems)])
         if not any(system in OURS for system in best):
             ahead |= {PEERS[system] for system in best}
-    notes = [f"**{peer} is ahead of Quintet** where its figure is bold." for peer in sorted(ahead)]
+    peers = " or ".join(sorted(ahead, key=str.lower))
+    notes = [f"**{peers} is ahead of Quintet** where its figure is bold."] if ahead else []
     if any("†" in cell for cells in grid for cell in cells):
         notes.append("† The client's core was the limit.")
     text = _markdown(grid if len(table.systems) <= SYSTEM_COLUMNS_MAX else [list(column) for column in zip(*grid)])
