@@ -65,11 +65,19 @@ inline bool begins_with_reversal(std::string_view text) {
 
 /// Any bytes as text for people. Each byte that is not printable UTF-8 becomes \xNN.
 inline std::string escaped(std::string_view bytes) {
+  const auto is_printable_ascii = [](char byte) { return byte >= ' ' && byte <= '~'; };
   std::string text;
   while (!bytes.empty()) {
-    const std::size_t length = begins_with_reversal(bytes) ? 0 : printable_utf8_length(bytes);
-    const auto code = static_cast<unsigned char>(bytes.front());
-    text += length > 0 ? std::string{bytes.substr(0, length)} : fmt::format("\\x{:02x}", code);
+    const auto ascii_end = std::ranges::find_if_not(bytes, is_printable_ascii);
+    auto length = static_cast<std::size_t>(ascii_end - bytes.begin());
+    if (length == 0 && !begins_with_reversal(bytes)) {
+      length = printable_utf8_length(bytes);
+    }
+    if (length > 0) {
+      text.append(bytes, 0, length);
+    } else {
+      text += fmt::format("\\x{:02x}", static_cast<unsigned char>(bytes.front()));
+    }
     bytes.remove_prefix(std::max<std::size_t>(length, 1));
   }
   return text;

@@ -56,6 +56,13 @@ BOOST_AUTO_TEST_CASE(what_commands_a_terminal_or_ends_a_line_is_not_printable) {
   BOOST_TEST(printable_utf8_length("\xc2\xa0") == 2U);
 }
 
+BOOST_AUTO_TEST_CASE(only_what_is_not_printable_is_escaped) {
+  BOOST_TEST(escaped(" caf\xc3\xa9 ~") == " caf\xc3\xa9 ~");
+  BOOST_TEST(escaped("a\x1f b\x7f\xe9z") == R"(a\x1f b\x7f\xe9z)");
+  const std::string reversal{'a', '\xe2', '\x80', '\xae'};
+  BOOST_TEST(escaped(reversal) == R"(a\xe2\x80\xae)");
+}
+
 BOOST_AUTO_TEST_CASE(a_text_is_cut_between_characters) {
   BOOST_TEST(cut_utf8("abc", 3) == "abc");
   BOOST_TEST(cut_utf8("abc", 2) == "ab");
