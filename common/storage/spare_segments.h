@@ -25,8 +25,8 @@ class SpareSegments {
   /// Until set_limits(), it keeps one freed segment of about `reused_bytes`.
   SpareSegments(JournalDirectory directory, std::uint64_t reused_bytes);
 
-  /// It keeps `kept_bytes_max` of freed segments. Each is over 2/3 of `reused_bytes` long, and at
-  /// most twice as long.
+  /// It keeps `kept_bytes_max` of freed segments. Each is over 4/5 of `reused_bytes` long, and at
+  /// most twice as long. So no file of 1 MiB stands in for the reserve of 1,280 KiB.
   void set_limits(std::uint64_t reused_bytes, std::uint64_t kept_bytes_max);
 
   /// Reuses a freed segment, or else makes a file of `bytes`. See fill_with_zeros() for `is_late`.
@@ -50,7 +50,7 @@ class SpareSegments {
   };
 
   bool is_reusable(std::uint64_t bytes) const {
-    return 3 * bytes > 2 * reused_bytes_ && bytes <= 2 * reused_bytes_;
+    return 5 * bytes > 4 * reused_bytes_ && bytes <= 2 * reused_bytes_;
   }
   std::vector<Kept>::const_iterator find(bool reusable) const;
   std::string next_path() const;
