@@ -230,7 +230,9 @@ void RespConversation::describe(ByteView bytes, Job& job) {
     job.may_share = runs_like_script(*command);
     job.is_long_command = commands::builtin_commands().find(words[0]) != nullptr &&
                           commands::takes(*command, words.size());
-    job.only_publishes = command->name == "publish";
+    // Matching patterns can take long, so it must not happen under a lock of the store.
+    job.only_publishes =
+        command->name == "publish" && server_.channels.counts().patterns()->empty();
     describe_command(*command, words, job);
   }
 }

@@ -3,7 +3,7 @@
 //
 // A job takes effect at one moment. The service decides how:
 //
-//   a local store   the job runs while no other command does
+//   a local store   the job runs while no other command does; a PUBLISH locks only one shard
 //   a replica       it reads a view of the replica's store: items/viewed_items.h
 //   any other       it fetches what it reads: fetched_items.h
 //

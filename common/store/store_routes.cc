@@ -6,7 +6,7 @@
 //
 // 1. put(): a plain PUT or SET, if the front door has the store at hand (Service::near_store, or
 //    a locked shard). It saves building a Command. Programs that use a Store call it too.
-//    put_item() does the same for a string with an expiry or flags, while nobody watches.
+//    put_item() does the same for a string with an expiry or flags, unless changes are recorded.
 // 2. apply_unstamped(): a command without a stamp, in a store without a clock. The journals of
 //    0.2.0 have such commands, and must give the same results.
 // 3. apply_plain(): Verb::put without an expiry, flags or a wish for its revision, in a store with
