@@ -44,7 +44,10 @@ packages_of() {
     pytest) echo "python3-pytest" ;;
     chaos) echo "iptables iproute2 e2fsprogs" ;;
     soak) echo "openssl python3 python3-redis" ;;
-    lint) echo "clang-22 clang-tidy-22 clang-tools-22 clang-format shellcheck flake8 mypy libgrpc++-dev libprotozero-dev" ;;
+    lint)
+      packages_of bench_rpc  # clang-tidy reads the benchmark's peers too
+      echo "clang-22 clang-tidy-22 clang-tools-22 clang-format shellcheck flake8 mypy libprotozero-dev"
+      ;;
     fuzz) echo "clang-22 libclang-rt-22-dev" ;;
     playground) echo "clang-22 lld-22 libc++-22-dev-wasm32 libclang-rt-22-dev-wasm32 wasi-libc" ;;
     playground_test) echo chromium ;;
