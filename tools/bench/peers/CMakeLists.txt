@@ -25,3 +25,4 @@ peer(thrift kv.thrift GENERATED Store.cpp kv_types.cpp LIBRARIES thriftnb thrift
 target_link_options(thrift_peer PRIVATE -Wl,--no-as-needed)  # Debian's libthriftnb uses libevent, but doesn't name it
 peer(capnp kv.capnp GENERATED kv.capnp.c++ LIBRARIES capnp-rpc capnp kj-async kj
   COMMAND capnp compile -oc++:${peers} kv.capnp)
+set_target_properties(capnp_peer PROPERTIES CXX_STANDARD 17)  # Debian 12's headers don't compile as C++23
