@@ -50,7 +50,7 @@ def _headlines(report: Report) -> str:
         return f"{_two_digits(median(values('failover', row)[system]))} ms"
 
     page, memory = PAGES[1], values("memory")
-    memory_percent = _two_digits(100 * median(quotients(memory["ours"], memory["redis"])))
+    memory_percent = round(100 * median(quotients(memory["ours"], memory["redis"])))
     return "\n".join([
         f"- On one core, a server answers {as_many('pipelined', 'ours', 'redis')} "
         f"[pipelined requests]({page}#pipelined-requests) as Redis, "
