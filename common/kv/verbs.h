@@ -172,6 +172,7 @@ void for_each_argument(const auto& command, auto visit) {
   }
 }
 
+// This header is installed, and must compile as C++20. So it can't use string_view::contains().
 // clang-format off
 static_assert(std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
   const VerbSpec::Line& line = spec.line;

@@ -236,9 +236,9 @@ Advice advice_for_joiner(const ReplicaSetup& setup, const PeerContacts& contacts
       fmt::format(
           "this replica was started with --join, and serves nobody until it is added: `quintet ctl "
           "--servers ... add {0} HOST:PORT` adds it. If node {0} is a member that has lost its "
-          "disk, use `replace {0}` instead, with HOST:PORT if its address has changed. "
-          "If node {0} was removed, stop this replica. If the "
-          "cluster has lost too many disks, run `quintet restore` at every founder (first member). "
+          "disk, use `replace {0}` instead, or `replace {0} HOST:PORT` if its address has changed. "
+          "If node {0} was removed, stop this replica. If the cluster has lost too many disks, run "
+          "`quintet restore` at every founder (first member). "
           "Only for a new cluster without any data: stop this replica, delete {1}, run it once "
           "with --found, and start it again",
           setup.self.value, setup.data)};
