@@ -43,6 +43,9 @@ std::string name_of(NodeId node) {
 host::Descriptor claim_port(std::uint16_t port, Door door, bool reuse = false) {
   host::Descriptor socket{
       ::socket(AF_INET, (door == Door::udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0)};
+  if (!socket.open()) {
+    return socket;
+  }
   const int on = reuse && door != Door::udp ? 1 : 0;
   ::setsockopt(socket.number(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   sockaddr_in address{};

@@ -64,10 +64,12 @@ std::vector<char*> argv_of(const ReplicaProcess::Launch& launch) {
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
-  ::dup2(input >= 0 ? input : ::open("/dev/null", O_RDONLY), STDIN_FILENO);
   ::dup2(output, STDOUT_FILENO);
   ::dup2(errors, STDERR_FILENO);
-  ::execve(argv[0], argv, environment);
+  if (const int source = input >= 0 ? input : ::open("/dev/null", O_RDONLY); source >= 0) {
+    ::dup2(source, STDIN_FILENO);
+    ::execve(argv[0], argv, environment);
+  }
   const char* const why = ::strerrordesc_np(errno);
   for (const char* const part : {static_cast<const char*>(argv[0]), ": ", why, "\n"}) {
     [[maybe_unused]] const ssize_t said = ::write(STDERR_FILENO, part, std::strlen(part));

@@ -31,7 +31,7 @@ host::Descriptor hold_port(std::uint16_t port) {
   };
   // The search for a free port must not share one, so the first socket gets the option last.
   const bool is_held =
-      (port == 0 || enable(SOL_SOCKET, SO_REUSEPORT)) &&
+      socket.open() && (port == 0 || enable(SOL_SOCKET, SO_REUSEPORT)) &&
       ::bind(socket.number(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
       enable(SOL_SOCKET, SO_REUSEPORT) && enable(IPPROTO_TCP, TCP_NODELAY);
   return is_held ? std::move(socket) : host::Descriptor{};
