@@ -14,6 +14,7 @@
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/intervals.h"
+#include "tools/logs/steps/link_words.h"
 #include "tools/logs/steps/operation_scene.h"
 #include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/step_words.h"
