@@ -61,7 +61,7 @@ class TcpStream {
 
   /// Returns the buffer for this turn's answers. They go behind the unsent output. If no output
   /// waits, the stream borrows the loop's buffer.
-  Bytes& output() { return tls_ || has_unsent() ? late_output() : context_.output; }
+  Bytes& output() { return tls_ ? tls_->answers : has_unsent() ? unsent_ : context_.output; }
   /// Returns the buffer for answers that come between turns.
   Bytes& late_output() { return tls_ ? tls_->answers : unsent_; }
   /// Sends as much of one of these buffers as the kernel takes, and keeps the rest. Returns false

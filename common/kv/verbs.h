@@ -108,15 +108,16 @@ constexpr VerbSpec declaration_of(Verb verb) {
 }
 #pragma GCC diagnostic pop
 
+inline constexpr Verb last_verb = [] {
+  std::uint8_t number = UINT8_MAX;
+  while (declaration_of(Verb{number}).name.empty()) {
+    --number;
+  }
+  return Verb{number};
+}();
+
 constexpr Verb last_of(Verb) {
-  constexpr Verb last = [] {
-    std::uint8_t number = UINT8_MAX;
-    while (declaration_of(Verb{number}).name.empty()) {
-      --number;
-    }
-    return Verb{number};
-  }();
-  return last;
+  return last_verb;
 }
 
 /// The rows, in the order of the enum.

@@ -73,7 +73,8 @@ Duration RoundPlayer::election() const {
 }
 
 bool RoundPlayer::has_played_enough(Instant now) const {
-  const Pace& pace = *std::ranges::lower_bound(paces, election(), {}, &Pace::election);
+  const Pace* const slowest = std::end(paces) - 1;
+  const Pace& pace = *std::ranges::lower_bound(paces, slowest, election(), {}, &Pace::election);
   return now - record_.began > (left_out() == 0 ? pace.least : pace.most);
 }
 

@@ -416,8 +416,9 @@ std::size_t work_of_next(lua_State* lua, int table, int key) {
     return 0;
   }
   const auto& slots = raw<RawTable>(raw_at(lua, table).content.object);
-  const KeySearch search = search_key(slots, raw_at(lua, key));
-  if (search.slot == KeySearch::absent && search.first != nullptr) {
+  const RawValue& sought = raw_at(lua, key);
+  const KeySearch search = search_key(slots, sought);
+  if (search.slot == KeySearch::absent && sought.type != LUA_TNIL) {
     return search.work;  // the collector has marked the key as dead
   }
   const std::size_t first = search.slot == KeySearch::absent ? 0 : search.slot + 1;
