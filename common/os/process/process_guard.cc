@@ -124,7 +124,7 @@ void ProcessGuard::stand_guard(int words, const std::string& leftover) {
   // A program that waits for the end of our output must not wait for the guard.
   const int nowhere = ::open("/dev/null", O_RDWR);
   for (int stream = 0; stream < 3; ++stream) {
-    ::dup2(nowhere, stream);
+    nowhere >= 0 ? ::dup2(nowhere, stream) : ::close(stream);
   }
   std::map<pid_t, Descriptor> watched;  // by descriptor, because a number may be reused
   std::set<pid_t> sessions;             // in which the marked processes must end
