@@ -22,7 +22,7 @@ constexpr std::size_t group_bytes_reserved = 1000;
 
 /// A verb whose number is too large for the first byte travels alone. `verb` may be any number.
 constexpr bool is_grouped_verb(Verb verb) {
-  return verb <= std::min(last_of(verb), Verb{group_kind_bits}) &&
+  return verb <= last_of(verb) && static_cast<unsigned>(verb) <= group_kind_bits &&
          (has_one_key(verb) || verb == Verb::view || verb == Verb::update);
 }
 
