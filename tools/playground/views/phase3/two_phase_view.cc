@@ -103,9 +103,12 @@ class TwoPhaseView final : public playground::View {
   }
 
   void message(NodeId, NodeId, ByteView bytes, JsonObject& out) override {
-    const auto kind = static_cast<MessageKind>(bytes.empty() ? '\0' : bytes.front());
-    const ByteView body = bytes.substr(bytes.empty() ? 0 : 1);
-    switch (kind) {
+    if (bytes.empty()) {
+      out("quiet", true);
+      return;
+    }
+    const ByteView body = bytes.substr(1);
+    switch (static_cast<MessageKind>(bytes.front())) {
       case MessageKind::prepare:
         return add<Transaction>(out, body);
       case MessageKind::vote:
