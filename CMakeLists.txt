@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 4.4)
 if("${CMAKE_CURRENT_SOURCE_DIR}${CMAKE_CURRENT_BINARY_DIR}" MATCHES "[#;\"<>|]")
   message(FATAL_ERROR "CMake can't build in a folder with '${CMAKE_MATCH_0}' in its path. Run `make`: it uses a link.")
 endif()
-project(Quintet VERSION 0.8.0 LANGUAGES CXX
+project(Quintet VERSION 0.9.0 LANGUAGES CXX
   DESCRIPTION "One key-value store, served five ways")
 
 include(cmake/modes.cmake)

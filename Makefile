@@ -170,7 +170,7 @@ chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their powe
 	@QUINTET_BIN=$(BUILD)/bin QUINTET_CHAOS_SECONDS=$(or $(SECONDS),60) QUINTET_CHAOS_SEED=$(or $(SEED),1) \
 	  tests/pytest -v tests/e2e/chaos_test.py tests/e2e/network_chaos.py
 
-LAST_RELEASE := 78ce72a3
+LAST_RELEASE := 6680a45c
 upgrade: $(BUILD)/build.ninja ## the last release, built from git, is upgraded under load at each feature level; OLD_BIN=FOLDER has its servers ready
 	@tools/setup.sh pytest
 	@$(if $(OLD_BIN),,tests/data/build_release.sh $(LAST_RELEASE) build/release_$(LAST_RELEASE))

@@ -180,7 +180,8 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
     pytest.param("0.4.0", 2, reads_of_0_3_0, marks=pytest.mark.ci),
     pytest.param("0.5.0", 3, reads_of_0_5_0, marks=pytest.mark.ci),
     pytest.param("0.6.0", 3, reads_of_0_5_0, marks=pytest.mark.ci),
-    ("0.7.0", 4, reads_of_0_7_0)])
+    pytest.param("0.7.0", 4, reads_of_0_7_0, marks=pytest.mark.ci),
+    ("0.8.0", 5, reads_of_0_7_0)])
 def test_a_cluster_with_changed_members_opens_data_of_format_3(box, release, level, reads, phase):
     def check_all(node):
         check_items(node, reads)

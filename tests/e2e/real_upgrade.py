@@ -22,7 +22,7 @@ from harness.server import start_server
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
-OLD, NEW = 4, 5  # the highest feature levels of the last release and of this version
+OLD, NEW = 5, 5  # the highest feature levels of the last release and of this version
 NODES = (1, 2, 3)
 DATABASES = (0, 1, 2)
 ROUNDS = 8  # of each client, between two steps of the upgrade

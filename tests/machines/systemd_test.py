@@ -21,7 +21,7 @@ from harness.waiting import becomes, eventually
 SCRATCH = pathlib.Path(os.environ["QUINTET_SCRATCH"])
 SYSTEM = SCRATCH / "system"
 PACKAGE = "/srv/quintet.deb"
-LAST_RELEASE = "78ce72a3"
+LAST_RELEASE = "6680a45c"
 PAGE = (ROOT / "docs/operations/install.md").read_text()
 
 each_unit = pytest.mark.parametrize("phase", [1, 5])
@@ -108,7 +108,7 @@ def service(machine, phase):
 
 @pytest.fixture(scope="module")
 def old_package(module_box):
-    """With the units and scripts of 0.7.0. Its servers are today's, unless OLD_BIN names a folder of others."""
+    """With the units and scripts of 0.8.0. Its servers are today's, unless OLD_BIN names a folder of others."""
     module_box.run("dpkg-deb", "--raw-extract", f"{SYSTEM}{PACKAGE}", "old", timeout_s=SLOW_TIMEOUT_S)
     old = module_box / "old"
     sources = {old / "etc/logrotate.d/quintet": "deploy/logrotate.conf",
@@ -121,7 +121,7 @@ def old_package(module_box):
         for server in old.glob("usr/bin/phase?_server"):
             shutil.copy(pathlib.Path(programs, server.name), server)
     control = old / "DEBIAN/control"
-    control.write_text(re.sub(r"(?m)^Version: .*", "Version: 0.7.0", control.read_text()))
+    control.write_text(re.sub(r"(?m)^Version: .*", "Version: 0.8.0", control.read_text()))
     module_box.run("dpkg-deb", "-Znone", "--build", "old", "old.deb", timeout_s=SLOW_TIMEOUT_S)
     return module_box / "old.deb"
 

@@ -23,9 +23,6 @@
 
 namespace kv::server {
 
-/// Release 0.7.0 refuses a hello with another number in `commands`. This release ignores the field.
-inline constexpr std::uint32_t commands_in_hello = 3;
-
 /// Replicas of any two releases must be able to read each other's `versions`. So a later release
 /// may only append fields to the hello and the welcome.
 struct PeerHello {
@@ -38,10 +35,10 @@ struct PeerHello {
   /// The flags that must be the same at all replicas. Empty if there are none.
   std::string choices;
   Handshake handshake;
-  std::string address;  // the address of the caller's RPC; empty: not given
-  std::uint32_t commands = commands_in_hello;
-  std::uint32_t phase = 0;  // the caller's phase, 3 to 5
-  std::string advised;      // flags that should be the same at all replicas
+  std::string address;         // the address of the caller's RPC; empty: not given
+  std::uint32_t commands = 3;  // unused, but every release expects `versions` behind it
+  std::uint32_t phase = 0;     // the caller's phase, 3 to 5
+  std::string advised;         // flags that should be the same at all replicas
   PeerVersions versions;
   /// A random challenge, with which the welcome proves that the peer knows the cluster secret.
   /// Empty if the caller has no secret.
@@ -73,8 +70,8 @@ struct PeerHello {
 struct PeerWelcome {
   NodeId node;
   Handshake handshake;
-  std::string refusal;  // if not empty, the reason why no messages may follow
-  std::uint32_t commands = commands_in_hello;
+  std::string refusal;         // if not empty, the reason why no messages may follow
+  std::uint32_t commands = 3;  // unused, but every release expects `versions` behind it
   PeerVersions versions;
   Bytes proof;  // proves the secret, since messages may come back over this connection
   /// The sender's Redis address and whether it accepts writes. Even a caller that the peer table

@@ -21,8 +21,8 @@ struct PeerVersions {
 };
 
 /// Each release has its own `newest`, so that a later release can refuse it. `oldest` is the last
-/// release's. Version 1 is that of 0.7.0. The releases 0.3.0 to 0.6.0 claim it too.
-inline constexpr PeerVersions peer_versions{.oldest = 1, .newest = 2};
+/// release's. Version 2 is that of 0.8.0.
+inline constexpr PeerVersions peer_versions{.oldest = 2, .newest = 3};
 
 /// Returns why a replica with the versions `theirs` can't work with this one, and what to do. The
 /// text continues a sentence that begins with "it runs". Returns nothing if the ranges overlap.
