@@ -20,7 +20,7 @@ set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_clie
 # Among those, what each request of a load or each line of a log passes through.
 set(hot_paths common/client/line_codec phase1_sockets/client/client_channel phase1_sockets/client/client_driver
   common/os/process/descriptor common/os/process/this_thread tools/cluster/faults/fault_proxy
-  tools/logs/model/event_table tools/logs/model/step)
+  tools/logs/model/step)
 
 # cold_sources(VARIABLE SOURCE...): the cold ones. A project that contains Quintet chooses its own optimization.
 function(cold_sources variable)

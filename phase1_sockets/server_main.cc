@@ -67,7 +67,7 @@ class StoreParts final : public server::Server::Parts {
       });
     }
     wire::LogFields line;
-    line.add("event", "started").add("version", host::version());
+    line.add(wire::Event::started).add("version", host::version());
     line.add("threads", settings_.server.threads).add("seed", seed_);
     line.add("steps", log_.wants(Level::debug) ? "yes" : "no");
     host::LogWriter{log_}.write(Level::info, line.text());

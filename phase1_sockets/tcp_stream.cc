@@ -138,7 +138,7 @@ ByteView TcpStream::decrypt(ByteView received) {
     return context_.decrypted;
   }
   wire::LogFields line;
-  line.add("event", "tls_refused").add("from", peer_);
+  line.add(wire::Event::tls_refused).add("from", peer_);
   context_.log.write(Level::info, line.add("why", decrypted.error().message).text());
   // The alert tells the client why. Nothing depends on its arrival.
   Bytes alert;

@@ -83,7 +83,7 @@ void UdpTransport::send_if_due(Attempts& attempts, client::CallDeadline& deadlin
   attempts.newest_refused = false;
   if (attempts.sent > 1) {
     wire::LogFields line;
-    line.add("event", "resend").add("op", attempts.op).add("to", peer_);
+    line.add(wire::Event::resend).add("op", attempts.op).add("to", peer_);
     events_.event(Level::info, line.add("datagram", attempts.sent).text());
   }
 }

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/wire/log_events.h"
 
 namespace kv::paxos {
 
@@ -263,13 +264,13 @@ void Proposer::tick(Instant now, RoleOutput& output) {
     if (may_campaign()) {
       prepare(now, output);
     } else {
-      follow(now, "it is no member any more", output);
+      follow(now, wire::words::no_member_any_more, output);
     }
   } else if (leading()) {
     tick_as_leader(now, output);
   } else if (now >= promises_.give_up_at()) {
     // 2.2, the end: a proposer can abandon a ballot at any time, and try a greater one later.
-    follow(now, "no majority promises", output);
+    follow(now, wire::words::no_majority_promises, output);
   } else if (now >= promises_.resend_at()) {
     // 2.1: messages can be lost, so the proposer asks again.
     promises_.schedule_resend(now);
@@ -282,7 +283,7 @@ void Proposer::tick_as_leader(Instant now, RoleOutput& output) {
   // tells the others.
   if (!learner_.configurations().has(self_, chosen() + 1)) {
     heartbeats_.send(now, view(), output);
-    return follow(now, "it is no member any more", output);
+    return follow(now, wire::words::no_member_any_more, output);
   }
   const std::uint64_t round = heartbeats_.round();
   reads_.serve(now, view(), heartbeats_, output);  // extension
@@ -308,7 +309,7 @@ void Proposer::on_leader(Instant now, const Ballot& ballot, Slot chosen, RoleOut
     return;
   }
   if (stage_ != Stage::following) {
-    follow(now, "another leads", output);
+    follow(now, wire::words::another_leads, output);
   }
   check(pipeline_.empty());  // a follower has no open proposals
   leader_ = ballot;
@@ -334,7 +335,7 @@ void Proposer::on_refused(Instant now, NodeId from, const Refused& refused, Role
   }
   // 2.2, the end: the proposer abandons its ballot when it learns of a greater one.
   if (stage_ != Stage::following) {
-    follow(now, "refused", output);
+    follow(now, wire::words::refused, output);
   }
 }
 

@@ -24,6 +24,7 @@
 
 #include "common/core/random.h"
 #include "common/core/time.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/leader/batch_queue.h"
 #include "phase4_paxos/leader/election_timer.h"
@@ -162,7 +163,7 @@ class Proposer final : public Role {
   void on_port_refuses(Instant now, NodeId node, RoleOutput& output);
 
   ProposerView view() const;
-  void log_stage(const char* event, const char* why, RoleOutput& output) const;
+  void log_stage(wire::Event event, const char* why, RoleOutput& output) const;
 
   const NodeId self_;
   const PaxosOptions& options_;

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/roles/log_events.h"
 
 namespace kv::raft {
@@ -73,13 +74,13 @@ void Raft::tick(Instant now, Effects& out) {
 /// A leader that can't commit gives way, so that its clients turn to another server.
 void Raft::tick_as_leader(Instant now, Effects& out) {
   if (now >= as_leader_->disk().hangs_at()) {
-    return step_down(now, "own_disk_hangs", out);
+    return step_down(now, wire::words::own_disk_hangs, out);
   }
   // Thesis 6.2: a leader steps down if an election timeout elapses without a successful round of
   // heartbeats to a majority of its cluster.
   const Instant majority_heard_at = as_leader_->followers().quorum_heard(membership(), now);
   if (now - majority_heard_at >= election_timer_.quorum_timeout()) {
-    return step_down(now, "no_majority", out);
+    return step_down(now, wire::words::no_majority, out);
   }
   as_leader_->tick(now, out);
   send_due_snapshot(now, out);
@@ -129,7 +130,7 @@ void Raft::recover(const HardState& record) {
 void Raft::become_follower(Instant now, Term term, Effects& out) {
   check(term >= term_);
   if (leads()) {
-    step_down(now, "later_term", out);
+    step_down(now, wire::words::later_term, out);
   }
   // Figure 2, all servers: if a request or response contains a term T > currentTerm, set
   // currentTerm = T and convert to follower.

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/roles/admission.h"
 #include "phase5_raft/roles/log_events.h"
@@ -86,7 +87,7 @@ bool Raft::store_early_entries(Effects& out) {
       continue;
     }
     if (!well_formed(append->entries)) {
-      log_bad_message(view(), "malformed", out);
+      log_bad_message(view(), wire::Event::malformed, out);
       return false;
     }
     store_entries(append->previous, append->entries, out);

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/roles/admission.h"
 #include "phase5_raft/roles/log_events.h"
@@ -112,7 +113,7 @@ bool Raft::admit_entries(Instant now, const AppendEntries& append, Effects& out)
     return false;
   }
   if (!well_formed(append.entries) && has_previous(append)) {
-    log_bad_message(view(), "malformed", out);
+    log_bad_message(view(), wire::Event::malformed, out);
     return false;
   }
   return as_follower_.admit_leaders_entries(append, out);
@@ -215,7 +216,7 @@ void Raft::set_disk_identity(Instant now, std::uint64_t disk, bool may_vote, Eff
   }
   disks_.set_own(disk, may_vote);
   if (!may_vote && leads()) {
-    step_down(now, "no_member", out);
+    step_down(now, wire::words::no_member, out);
   }
 }
 

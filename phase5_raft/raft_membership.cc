@@ -7,6 +7,7 @@
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/roles/log_events.h"
 
@@ -85,7 +86,7 @@ void Raft::continue_membership_change(Instant now, Effects& out) {
   as_leader_->notify_removed_members(out);
   // Raft 6: a leader that is not part of C-new steps down once it has committed C-new.
   if (!membership().votes(self_)) {
-    return step_down(now, "no_member", out);
+    return step_down(now, wire::words::no_member, out);
   }
   update_followers(now);
 }

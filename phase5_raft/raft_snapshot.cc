@@ -8,6 +8,7 @@
 
 #include "common/core/check.h"
 #include "common/replica/members/fresh_id.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/roles/admission.h"
 #include "phase5_raft/roles/log_events.h"
@@ -118,7 +119,7 @@ bool Raft::store_chunk(const InstallSnapshot& install, Effects& out) {
   check(!leads() && install.last_index > commit_);
   const StateSnapshots::Taken taken = take_chunk(install);
   if (taken == StateSnapshots::Taken::damaged) {
-    log_bad_message(view(), "image_damaged", out);
+    log_bad_message(view(), wire::Event::image_damaged, out);
     return false;
   }
   out.records.push_back(encode_record(install));

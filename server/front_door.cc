@@ -63,7 +63,7 @@ struct FrontDoor::Worker {
         time_watch(*context.loop, door.log_, door.service_, door.options_.time_ahead_ms),
         stop_executing_alarm(*context.loop, [this] { connections.stop_executing(); }),
         drain_deadline(*context.loop, [this] {
-          context.log.write(Level::warn, "event=drain_deadline");
+          context.log.write(Level::warn, wire::event_field(wire::Event::drain_deadline));
           connections.end_all();
           context.loop->stop();
         }) {}
@@ -400,7 +400,7 @@ void FrontDoor::start() {
   sweeper_->start();
   workers_.front()->time_watch.start();
   wire::LogFields line;
-  line.add("event", "listening").add("tcp", text_of(tcp_)).add("udp", text_of(udp_));
+  line.add(wire::Event::listening).add("tcp", text_of(tcp_)).add("udp", text_of(udp_));
   line.add("http", text_of(http_address_)).add("resp", text_of(resp_));
   line.add("memcache", text_of(memcache_)).add("threads", workers_.size());
   line.add("read_ahead_max", options_.tcp_limits.read_ahead_bytes_max);
@@ -436,7 +436,7 @@ void FrontDoor::stop() {
   for (const auto& worker : workers_) {
     worker->context.log.flush();  // so that the next line is the last one
   }
-  workers_.front()->context.log.write(Level::info, "event=stopped");
+  workers_.front()->context.log.write(Level::info, wire::event_field(wire::Event::stopped));
 }
 
 }  // namespace kv::server

@@ -41,7 +41,7 @@ void TimeWatch::check() {
   host::LogWriter{log_}.write(
       Level::warn,
       wire::LogFields{}
-          .add("event", "time_ahead")
+          .add(wire::Event::time_ahead)
           .add("ahead_ms", ahead_ms)
           .add("why", goes_on ? "the clocks were set back: the store's time is ahead of "
                                 "them, and lifetimes go on by the monotonic clock"

@@ -67,18 +67,18 @@ void add_value(wire::LogFields& fields, std::string_view name, std::string_view 
   }
 }
 
-std::string_view event_of(Outcome outcome) {
+wire::Event event_of(Outcome outcome) {
   switch (outcome) {
     case Outcome::answered:
-      return "answer";
+      return wire::Event::answer;
     case Outcome::timed_out:
-      return "timeout";
+      return wire::Event::timeout;
     case Outcome::lost:
-      return "lost";
+      return wire::Event::lost;
     case Outcome::not_sent:
-      return "not_sent";
+      return wire::Event::not_sent;
   }
-  return "?";
+  return wire::Event::other;
 }
 
 bool has_expired(const CallResult& result) {
@@ -326,7 +326,7 @@ void Console::refuse_line(std::string_view line, std::string_view why) {
   const std::string name = line_name();
   print("  " + name + (name.empty() ? "" : " ") + "not sent: " + std::string{why} + "\n");
   events_.event(Level::warn, wire::LogFields{}
-                                 .add("event", "wrong_line")
+                                 .add(wire::Event::wrong_line)
                                  .add("bytes", line.size())
                                  .add("why", why)
                                  .text());
@@ -385,7 +385,7 @@ void Console::print(std::string_view lines) {
 
 void Console::log_start() {
   events_.event(Level::info, wire::LogFields{}
-                                 .add("event", "start")
+                                 .add(wire::Event::start)
                                  .add("name", options_.name)
                                  .add("run", options_.run)
                                  .add("server", transport_.server())
@@ -395,7 +395,7 @@ void Console::log_start() {
 
 void Console::log_stop(std::string_view reason) {
   events_.event(Level::info, wire::LogFields{}
-                                 .add("event", "stop")
+                                 .add(wire::Event::stop)
                                  .add("reason", reason)
                                  .add("operations", operations_)
                                  .add("answered", answered_)
@@ -404,7 +404,9 @@ void Console::log_stop(std::string_view reason) {
 
 void Console::log_request(const Command& command) {
   wire::LogFields fields;
-  fields.add("event", "request").add("op", wire::id_of(command)).add("verb", name_of(command.verb));
+  fields.add(wire::Event::request)
+      .add("op", wire::id_of(command))
+      .add("verb", name_of(command.verb));
   for_each_argument(command, std::bind_front(add_value, std::ref(fields)));
   if (options_.logs_method) {
     fields.add("method", spec_of(command.verb).method.name);
@@ -415,7 +417,7 @@ void Console::log_request(const Command& command) {
 void Console::log_result(const Command& command, const CallResult& result, Duration took) {
   const bool answered = result.outcome == Outcome::answered;
   wire::LogFields fields;
-  fields.add("event", event_of(result.outcome))
+  fields.add(event_of(result.outcome))
       .add("op", wire::id_of(command))
       .add("result", name_of(status_of(result)))
       .add("us", took.count());

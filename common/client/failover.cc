@@ -189,7 +189,7 @@ void Failover::announce_move() {
   const std::string from = servers_[std::exchange(announced_, current_)]->server();
   const std::string to = servers_[current_]->server();
   events_.event(Level::warn, wire::LogFields{}
-                                 .add("event", "moved")
+                                 .add(wire::Event::moved)
                                  .add("from", from)
                                  .add("to", to)
                                  .add("why", why_left_)

@@ -137,7 +137,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
     }
     std::string line{stamp.of(wall_now())};
     line += after_time;
-    line += wire::LogFields{}.add("event", "dropped_lines").add("count", count).text();
+    line += wire::LogFields{}.add(wire::Event::dropped_lines).add("count", count).text();
     line += '\n';
     if (write(line, ends_early) < line.size()) {
       unreported += count;

@@ -49,7 +49,7 @@ void LogSample::Budget::spend(WallTime now, std::int64_t bytes, Choice& choice) 
     end_gap(now, choice);
   } else if (skipped_++ == 0) {
     choice.notices.push_back(
-        wire::LogFields{}.add("event", "skips_lines").add("of", name_of(level_)).text());
+        wire::LogFields{}.add(wire::Event::skips_lines).add("of", name_of(level_)).text());
   }
   last_line_ = now;
 }
@@ -57,7 +57,7 @@ void LogSample::Budget::spend(WallTime now, std::int64_t bytes, Choice& choice) 
 void LogSample::Budget::end_gap(WallTime now, Choice& choice) {
   if (skipped_ > 0) {
     wire::LogFields notice;
-    notice.add("event", "skipped_lines").add("of", name_of(level_));
+    notice.add(wire::Event::skipped_lines).add("of", name_of(level_));
     notice.add("count", std::exchange(skipped_, 0)).add("quiet_us", (now - last_line_).count());
     choice.notices.push_back(std::move(notice).text());
   }

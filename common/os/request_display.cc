@@ -15,6 +15,7 @@
 #include "common/kv/names.h"
 #include "common/os/clock.h"
 #include "common/os/process/standard_output.h"
+#include "common/wire/log_events.h"
 
 namespace kv::host {
 namespace {
@@ -43,7 +44,7 @@ FieldsByName fields_by_name(std::string_view line) {
 std::string request_words(std::string_view line) {
   line.remove_prefix(std::min(line.find("event="), line.size()));
   const std::string_view event = line.substr(0, line.find(' '));
-  if (event == "event=request") {
+  if (event == wire::event_field(wire::Event::request)) {
     FieldsByName fields = fields_by_name(line);
     const bool has_key = fields.contains("key");
     return fmt::format(
@@ -51,7 +52,7 @@ std::string request_words(std::string_view line) {
         fields.contains("verb") ? in_capitals(fields["verb"]) : std::string{fields["method"]},
         has_key ? " " : "", fields["key"]);
   }
-  if (event == "event=answer") {
+  if (event == wire::event_field(wire::Event::answer)) {
     FieldsByName fields = fields_by_name(line);
     const bool has_value = names_read_of_key(fields["verb"]) && fields["result"] == "ok";
     return fmt::format("answer    to {} over {}: {}", fields["to"],
@@ -59,12 +60,12 @@ std::string request_words(std::string_view line) {
                        has_value ? fmt::format("VALUE, {} bytes", fields["bytes"])
                                  : in_capitals(fields["result"]));
   }
-  if (event == "event=malformed") {
+  if (event == wire::event_field(wire::Event::malformed)) {
     FieldsByName fields = fields_by_name(line);
     return fmt::format("request from {} over {}: malformed, {} bytes", fields["from"],
                        in_capitals(fields["transport"]), fields["bytes"]);
   }
-  if (event == "event=rpc_dropped" && line.ends_with(" malformed=yes")) {
+  if (event == wire::event_field(wire::Event::rpc_dropped) && line.ends_with(" malformed=yes")) {
     return fmt::format("request from {} over RPC: malformed", fields_by_name(line)["from"]);
   }
   return {};

@@ -423,7 +423,7 @@ void Clients::log_request(const Client& client) {
   }
   const Command& command = client.command;
   wire::LogFields fields;
-  fields.add("event", "request").add("op", client.op()).add("verb", name_of(command.verb));
+  fields.add(wire::Event::request).add("op", client.op()).add("verb", name_of(command.verb));
   fields.add("key", command.key);
   const auto add_value = [&fields](const std::string& name, const std::string& value) {
     value.size() > logged_value_bytes_max ? fields.add(name + "_bytes", value.size())
@@ -447,7 +447,7 @@ void Clients::log_answer(const Client& client, Status status, const std::string&
   const bool has_read = status == Status::ok && command.verb == Verb::get;
   world_.trace({0}, Level::info,
                wire::LogFields{}
-                   .add("event", "answered")
+                   .add(wire::Event::answered)
                    .add("op", client.op())
                    .add("verb", name_of(command.verb))
                    .add("key", command.key)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/wire/log_events.h"
 
 namespace kv::sim {
 
@@ -11,13 +12,13 @@ std::vector<RareBranch> with_common_branches(std::vector<RareBranch> own) {
                          {"host_request_bytes_max", "too many bytes of requests wait"},
                          {"overloaded", "the cluster is overloaded"},
                          {"host_timeout", "no answer in time"},
-                         {"dropped_messages", "event=dropped_messages;"},
-                         {"disk_full", "event=disk_full;"},
-                         {"no_snapshot", "event=no_snapshot;"},
-                         {"snapshot_damaged", "event=snapshot_damaged;"},
-                         {"removed", "event=removed;"},
+                         branch_of(wire::Event::dropped_messages),
+                         branch_of(wire::Event::disk_full),
+                         branch_of(wire::Event::no_snapshot),
+                         branch_of(wire::Event::snapshot_damaged),
+                         branch_of(wire::Event::removed),
                          {"raised", "raise is done;"},
-                         {"stranger", "event=stranger;"},
+                         branch_of(wire::Event::stranger),
                          {"id_reused", "the ID was another operation's"}});
   return own;
 }

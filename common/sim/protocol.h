@@ -15,6 +15,7 @@
 #include "common/sim/guests.h"
 #include "common/sim/observation.h"
 #include "common/store/backup/restored_state.h"
+#include "common/wire/log_events.h"
 
 namespace kv {
 class Store;
@@ -91,8 +92,13 @@ struct RareBranch {
   std::string_view name;
   /// A text that shows that the branch was reached. It is searched for in the names of the run's
   /// log events and in the reasons of its refusals (see Marks).
-  std::string_view mark;
+  std::string mark;
 };
+
+/// The branch that logs this event.
+inline RareBranch branch_of(wire::Event event) {
+  return {wire::event_name(event), std::string{wire::event_field(event)} + ';'};
+}
 
 /// Says which faults and loads a random scenario may have for a protocol, and how the protocol's
 /// log lines begin.

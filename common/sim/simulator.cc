@@ -42,7 +42,9 @@ Handshake handshake_of(const Replica* replica) {
 
 std::string first_line_of(const Protocol& protocol, const Scenario& scenario) {
   wire::LogFields fields;
-  fields.add("event", "simulated").add("nodes", scenario.nodes).add("choices", protocol.choices());
+  fields.add(wire::Event::simulated)
+      .add("nodes", scenario.nodes)
+      .add("choices", protocol.choices());
   const auto* const operable = dynamic_cast<const OperatedProtocol*>(&protocol);
   if (operable != nullptr && operable->operated()) {
     fields.add("operated", "yes");
@@ -569,7 +571,7 @@ void Simulator::become_calm() {
 void Simulator::demand_answers(bool serves) {
   world_->log_event({0}, Level::info,
                     wire::LogFields{}
-                        .add("event", "calm")
+                        .add(wire::Event::calm)
                         .add("up", nodes_up())
                         .add("serves", serves ? "yes" : "no")
                         .text());
@@ -648,7 +650,7 @@ void Simulator::judge_history() {
   } else if (result.verdict == checker::Verdict::cannot_tell) {
     ++world_->counts.histories_not_judged;  // too many unknown results to decide
     world_->log_event({0}, Level::warn,
-                      wire::LogFields{}.add("event", "not_judged").add("why", result.why).text());
+                      wire::LogFields{}.add(wire::Event::not_judged).add("why", result.why).text());
   }
 }
 

@@ -18,6 +18,7 @@
 #include "common/sim/operator/excuse.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario/scenario.h"
+#include "common/wire/log_events.h"
 
 namespace kv::sim {
 
@@ -156,7 +157,7 @@ class Simulator {
 
   NodeId resolve(const std::string& who);
   Node& node(NodeId id) { return *nodes_.at(id.value - 1); }
-  void log_fault(const char* event, const Fault& fault, const Active& active);
+  void log_fault(wire::Event event, const Fault& fault, const Active& active);
 
   Scenario scenario_;  // declared first, because the other members refer to it
   std::unique_ptr<Triggers> triggers_;

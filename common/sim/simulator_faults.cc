@@ -9,6 +9,7 @@
 #include "common/sim/scenario/scenario_values.h"
 #include "common/sim/simulator.h"
 #include "common/sim/triggers.h"
+#include "common/wire/log_events.h"
 
 namespace kv::sim {
 namespace {
@@ -44,7 +45,7 @@ void Simulator::begin_fault(std::uint32_t index) {
     return skip_unless(false, fault, active);
   }
   active.is_in_force = true;
-  log_fault("fault_begins", fault, active);
+  log_fault(wire::Event::fault_begins, fault, active);
   if (world_->logs()) {
     world_->notes().strikes(now(), index, active.node, true);
   }
@@ -120,7 +121,7 @@ void Simulator::skip_unless(bool has_struck, const Fault& fault, Active& active)
     active.skipped = true;
     active.is_in_force = false;
     ++world_->counts.faults_skipped;
-    log_fault("fault_skipped", fault, active);
+    log_fault(wire::Event::fault_skipped, fault, active);
   }
 }
 
@@ -179,7 +180,7 @@ void Simulator::end_fault(std::uint32_t index) {
     return;
   }
   active.is_in_force = false;
-  log_fault("fault_ends", fault, active);
+  log_fault(wire::Event::fault_ends, fault, active);
   if (world_->logs()) {
     world_->notes().strikes(now(), index, active.node, false);
   }
@@ -264,8 +265,9 @@ void Simulator::heal(std::uint32_t index) {
 }
 
 void Simulator::heal_late(const Healing& healing) {
-  world_->trace({0}, Level::debug,
-                fault_fields("link_healed", scenario_.faults[healing.fault], {}, {healing.link}));
+  world_->trace(
+      {0}, Level::debug,
+      fault_fields(wire::Event::link_healed, scenario_.faults[healing.fault], {}, {healing.link}));
   heal_link(healing);
 }
 
@@ -294,7 +296,7 @@ NodeId Simulator::resolve(const std::string& who) {
   return {};
 }
 
-void Simulator::log_fault(const char* event, const Fault& fault, const Active& active) {
+void Simulator::log_fault(wire::Event event, const Fault& fault, const Active& active) {
   // The log line omits the fault's length, because the line is part of the fingerprint. If a
   // trigger or the playground ends a fault, its length is not known when it begins. The fingerprint
   // must still equal that of a run in which the length was known.

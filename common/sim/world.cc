@@ -203,7 +203,7 @@ void World::fail(std::string_view invariant, std::string detail) {
   violation_ = Violation{.invariant = std::string{invariant}, .detail = std::move(detail)};
   log_event({0}, Level::error,
             wire::LogFields{}
-                .add("event", "invariant_broken")
+                .add(wire::Event::invariant_broken)
                 .add("invariant", violation_->invariant)
                 .add("detail", violation_->detail)
                 .text());

@@ -38,15 +38,15 @@ inline void add_operation(LogFields& fields, const Command& command) {
 /// For a request that is not executed, because its ID has a result.
 inline std::string repetition_fields(const Origin& origin) {
   LogFields fields;
-  add_operation(fields.add("event", "repetition"), Command{.origin = origin});
+  add_operation(fields.add(Event::repetition), Command{.origin = origin});
   return std::move(fields).text();
 }
 
 /// "event=forwarded op=c.7 to=3". `side` is "to" or "from".
-inline std::string hop_fields(std::string_view event, const Command& command, std::string_view side,
+inline std::string hop_fields(Event event, const Command& command, std::string_view side,
                               NodeId peer) {
   LogFields fields;
-  add_operation(fields.add("event", event), command);
+  add_operation(fields.add(event), command);
   return std::move(fields.add(side, peer.value)).text();
 }
 

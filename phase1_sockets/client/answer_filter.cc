@@ -31,22 +31,23 @@ void AnswerFilter::expect(const Command& command) {
 
 std::optional<Reply> AnswerFilter::take(ByteView line, std::string_view from) {
   if (!wire::parse_line_answer(line, answer_)) {
-    ignore("malformed", "no answer of the line protocol", line, from);
+    ignore(wire::Event::malformed, "no answer of the line protocol", line, from);
     return std::nullopt;
   }
   if (!awaited_ || !client::has_id_of(answer_, *awaited_)) {
     if (answer_.origin.client.empty()) {
       const std::string why{cut_utf8(answer_.reply.why, server_error_bytes_max)};
       server_error_ = why.empty() ? std::nullopt : std::optional{Error{why, answer_.reply.reason}};
-      ignore("unsolicited", why.empty() ? "it has no ID" : why, line, from);
+      ignore(wire::Event::unsolicited, why.empty() ? "it has no ID" : why, line, from);
     } else {
       const bool ours = answer_.origin.client == newest_.client;
-      ignore("unsolicited", ours ? "late or repeated" : "another client's ID", line, from);
+      ignore(wire::Event::unsolicited, ours ? "late or repeated" : "another client's ID", line,
+             from);
     }
     return std::nullopt;
   }
   if (!answers(verb_, answer_)) {
-    ignore("malformed", "the answer to another verb", line, from);
+    ignore(wire::Event::malformed, "the answer to another verb", line, from);
     return std::nullopt;
   }
   awaited_.reset();
@@ -56,21 +57,22 @@ std::optional<Reply> AnswerFilter::take(ByteView line, std::string_view from) {
 void AnswerFilter::stop_waiting() {
   awaited_.reset();
   if (ignored_ > logged_max) {
-    events_.event(
-        Level::warn,
-        wire::LogFields{}.add("event", "ignored_more").add("count", ignored_ - logged_max).text());
+    events_.event(Level::warn, wire::LogFields{}
+                                   .add(wire::Event::ignored_more)
+                                   .add("count", ignored_ - logged_max)
+                                   .text());
   }
   ignored_ = 0;
 }
 
-void AnswerFilter::ignore(std::string_view event, std::string_view why, ByteView line,
+void AnswerFilter::ignore(wire::Event event, std::string_view why, ByteView line,
                           std::string_view from) {
   if (++ignored_ > logged_max) {
     return;
   }
   wire::LogFields fields;
-  fields.add("event", event).add("bytes", line.size()).add("from", from);
-  if (event == "unsolicited" && !answer_.origin.client.empty()) {
+  fields.add(event).add("bytes", line.size()).add("from", from);
+  if (event == wire::Event::unsolicited && !answer_.origin.client.empty()) {
     std::string id;
     wire::append_origin(id, answer_.origin);
     fields.add("op", id);

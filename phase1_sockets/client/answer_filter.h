@@ -10,6 +10,7 @@
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/kv/command.h"
+#include "common/wire/log_events.h"
 #include "common/wire/text/line.h"
 
 namespace kv::sockets {
@@ -38,7 +39,7 @@ class AnswerFilter {
   static constexpr std::uint64_t logged_max = 20;
 
  private:
-  void ignore(std::string_view event, std::string_view why, ByteView line, std::string_view from);
+  void ignore(wire::Event event, std::string_view why, ByteView line, std::string_view from);
 
   client::EventSink& events_;
   std::optional<Origin> awaited_;

@@ -67,7 +67,7 @@ std::optional<CallResult> TcpTransport::connect(client::CallDeadline& deadline) 
     if (connected) {
       peer_ = to;
       wire::LogFields line;
-      line.add("event", "connected").add("to", to);
+      line.add(wire::Event::connected).add("to", to);
       line.add("local", to_text(host::address_of(driver_.socket().number())));
       events_.event(Level::info, line.text());
       return greet(deadline);
@@ -77,7 +77,7 @@ std::optional<CallResult> TcpTransport::connect(client::CallDeadline& deadline) 
     refused = refused || error.code == std::errc::connection_refused;
     events_.event(
         Level::warn,
-        wire::LogFields{}.add("event", "connect_failed").add("to", to).add("why", why).text());
+        wire::LogFields{}.add(wire::Event::connect_failed).add("to", to).add("why", why).text());
     addresses_.rotate();
   }
   why = "no connection to " + server_ + ": " + why;
@@ -126,7 +126,7 @@ void TcpTransport::disconnect(std::string_view why) {
   driver_.close();
   events_.event(
       Level::warn,
-      wire::LogFields{}.add("event", "disconnected").add("from", peer_).add("why", why).text());
+      wire::LogFields{}.add(wire::Event::disconnected).add("from", peer_).add("why", why).text());
 }
 
 // --- failures ------------------------------------------------------------------------------------

@@ -126,7 +126,7 @@ void UdpTransport::on_send_failed(const Error& error, Attempts& attempts) {
   attempts.failure = error.message;
   attempts.newest_refused = is_refusal(error);
   wire::LogFields line;
-  line.add("event", "send_failed").add("op", attempts.op).add("to", peer_);
+  line.add(wire::Event::send_failed).add("op", attempts.op).add("to", peer_);
   events_.event(Level::warn, line.add("why", attempts.failure).text());
   try_next_address(attempts);
 }
@@ -135,7 +135,7 @@ void UdpTransport::on_refused(Attempts& attempts) {
   ++attempts.refused;
   attempts.newest_refused = true;
   wire::LogFields line;
-  line.add("event", "refused").add("op", attempts.op).add("from", peer_);
+  line.add(wire::Event::refused).add("op", attempts.op).add("from", peer_);
   events_.event(Level::warn, line.add("why", "no program listens there").text());
   try_next_address(attempts);
 }

@@ -95,7 +95,7 @@ Instant RequestLog::read_clock() {
 [[gnu::flatten]] void RequestLog::request(const LoggedClient& client, std::uint64_t number,
                                           const Command& command) {
   LineWriter line = begin(Level::info, client.address.size() + quoted_bytes_max(command.key));
-  const char* const op = line.text("event=request op=").at();
+  const char* const op = line.text(wire::event_field(wire::Event::request)).text(" op=").at();
   line.id(client, number, command.origin);
   if (writer_.wants(Level::debug)) [[unlikely]] {
     host::OperationScope::name({op, line.at()});
@@ -123,7 +123,7 @@ Instant RequestLog::read_clock() {
                                          Instant asked_at) {
   const Duration took = read_clock() - asked_at;
   LineWriter line = begin(Level::info, client.address.size());
-  line.text("event=answer op=").id(client, number, command.origin);
+  line.text(wire::event_field(wire::Event::answer)).text(" op=").id(client, number, command.origin);
   line.text(" to=").text(client.address);
   line.text(" transport=").text(client.transport);
   line.text(" verb=").text(name_of(command.verb));
@@ -142,7 +142,7 @@ void RequestLog::malformed(const LoggedClient& client, std::size_t bytes) {
   }
   read_clock();
   LineWriter line = begin(Level::warn, client.address.size());
-  line.text("event=malformed bytes=").number(bytes);
+  line.text(wire::event_field(wire::Event::malformed)).text(" bytes=").number(bytes);
   line.text(" from=").text(client.address);
   line.text(" transport=").text(client.transport);
   end(Level::warn, line);
@@ -154,7 +154,9 @@ void RequestLog::opened(const LoggedClient& client) {
   }
   read_clock();
   LineWriter line = begin(Level::info, client.address.size());
-  line.text("event=connected connection=").number(client.connection);
+  line.text(wire::event_field(wire::Event::connected))
+      .text(" connection=")
+      .number(client.connection);
   line.text(" from=").text(client.address);
   end(Level::info, line);
 }
@@ -165,7 +167,7 @@ void RequestLog::closed(const LoggedClient& client, std::string_view why) {
   }
   read_clock();
   LineWriter line = begin(Level::info, client.address.size() + why.size());
-  line.text("event=closed connection=").number(client.connection);
+  line.text(wire::event_field(wire::Event::closed)).text(" connection=").number(client.connection);
   line.text(" from=").text(client.address);
   line.text(" why=").text(why);
   end(Level::info, line);

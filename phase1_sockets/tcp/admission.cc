@@ -40,7 +40,7 @@ Admission::Verdict Admission::admit(const host::Descriptor& socket,
   }
   context_.counters.connections_refused.add();
   wire::LogFields line;
-  line.add("event", "refused").add("from", host::to_text(peer));
+  line.add(wire::Event::refused).add("from", host::to_text(peer));
   context_.log.write(Level::warn, line.add("connections", occupancy_.connections_max).text());
   if (occupancy_.refused >= Occupancy::refused_max) {
     return Verdict::close;
@@ -63,7 +63,7 @@ void Admission::refuse_next(const host::Descriptor& listening, int error) {
 void Admission::log_exhaustion(int error) {
   if (!std::exchange(is_exhausted_, true)) {
     wire::LogFields line;
-    line.add("event", "descriptors_exhausted").add("why", std::strerror(error));
+    line.add(wire::Event::descriptors_exhausted).add("why", std::strerror(error));
     context_.log.write(Level::error, line.text());
   }
 }

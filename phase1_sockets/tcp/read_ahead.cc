@@ -136,7 +136,7 @@ void ReadAhead::warn_of_limit(const LoggedClient& client) const {
                                             " MiB for one connection"
                                       : "--read-ahead-max, the limit for all connections";
   wire::LogFields line;
-  line.add("event", "read_ahead_full").add("connection", client.connection);
+  line.add(wire::Event::read_ahead_full).add("connection", client.connection);
   line.add("from", client.address).add("bytes", bytes_);
   line.add("why", "the client reads no answers, and its waiting requests have reached " + limit);
   context_.log.write(Level::warn, line.text());

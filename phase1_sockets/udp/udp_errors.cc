@@ -46,7 +46,7 @@ Reply UdpServer::too_large(std::size_t bytes) {
 void UdpServer::report_unsendable(const Outgoing& datagram) {
   context_.counters.answers_unsendable.add();
   wire::LogFields line;
-  line.add("event", "unsendable").add("to", logged_client(datagram.to).address);
+  line.add(wire::Event::unsendable).add("to", logged_client(datagram.to).address);
   line.add("bytes", datagram.bytes).add("why", std::strerror(errno));
   context_.log.write(Level::warn, line.text());
 }

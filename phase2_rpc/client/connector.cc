@@ -124,7 +124,7 @@ void Connector::on_close(const ClientConnection& connection, bool was_ready, con
     // This comes last, because the Notice may destroy the client.
     send_notice(notice_, Level::warn,
                 wire::LogFields{}
-                    .add("event", "rpc_unreachable")
+                    .add(wire::Event::rpc_unreachable)
                     .add("server", host::to_text(server))
                     .add("why", error.message)
                     .text());

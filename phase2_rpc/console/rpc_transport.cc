@@ -8,6 +8,7 @@
 #include "common/client/end_signal.h"
 #include "common/core/check.h"
 #include "common/os/clock.h"
+#include "common/wire/log_events.h"
 #include "common/wire/text/line.h"
 #include "phase2_rpc/kv_methods.h"
 #include "phase2_rpc/standard_methods.h"
@@ -94,7 +95,8 @@ RpcTransport::RpcTransport(const RpcClient::Options& options, std::string server
       loop_(std::make_shared<RpcLoop>(RpcLoop::Drive::caller)),
       client_(on_loop(options, loop_),
               [this](Level level, std::string_view fields) {
-                unreachable_ = unreachable_ || fields.starts_with("event=rpc_unreachable");
+                unreachable_ = unreachable_ ||
+                               fields.starts_with(wire::event_field(wire::Event::rpc_unreachable));
                 events_.event(level, fields);
               }),
       servers_(std::move(servers)) {}

@@ -59,9 +59,9 @@ void add_op(std::string& line, const CallContext& context) {
   }
 }
 
-void begin(std::string& line, std::string_view event, std::string_view to_or_from,
+void begin(std::string& line, wire::Event event, std::string_view to_or_from,
            const CallContext& context) {
-  add_op(line.assign(event).append(" op="), context);
+  add_op(line.assign(wire::event_field(event)).append(" op="), context);
   line.append(to_or_from).append(context.caller.address);
   line.append(" transport=rpc method=").append(context.method);
   if (context.method.starts_with(store_prefix)) {
@@ -136,7 +136,7 @@ void AccessLog::request(const CallContext& context) {
   // By its connection, so that the answer follows the request, whichever thread runs the call.
   Pen& pen = *pens_[context.caller.connection % pen_count];
   const MutexLock lock{pen.mutex};
-  begin(pen.line, "event=request", " from=", context);
+  begin(pen.line, wire::Event::request, " from=", context);
   if (context.method.starts_with(store_prefix) && context.method != "kv.batch") {
     if (const auto first = wire::decode<FirstKey>(context.request)) {
       pen.line += " key=";
@@ -159,7 +159,7 @@ void AccessLog::begin_handler(const CallContext& context, Where where) {
   add_op(op, context);
   host::OperationScope::name(op);
   if (where == Where::pool) {
-    std::string line = "event=work op=" + op;
+    std::string line = std::string{wire::event_field(wire::Event::work)} + " op=" + op;
     add_thread(line);
     add_microseconds(line, " queued_us=", host::run_now() - context.arrived);
     write(Level::debug, line);
@@ -172,7 +172,7 @@ void AccessLog::answer(const CallContext& context, const CallResult& result, Dur
   }
   Pen& pen = *pens_[context.caller.connection % pen_count];
   const MutexLock lock{pen.mutex};
-  begin(pen.line, "event=answer", " to=", context);
+  begin(pen.line, wire::Event::answer, " to=", context);
   pen.line.append(" result=").append(result_of(context, result));
   add_microseconds(pen.line, " us=", took);
   add_thread(pen.line);

@@ -241,7 +241,7 @@ void RpcServer::Impl::accept_later(Listener& listener, const std::string& why) {
 }
 
 void RpcServer::Impl::log_accept_failure(const std::string& why) const {
-  notice(Level::warn, wire::LogFields{}.add("event", "accept_failed").add("why", why).text());
+  notice(Level::warn, wire::LogFields{}.add(wire::Event::accept_failed).add("why", why).text());
 }
 
 void RpcServer::Impl::take(host::Descriptor descriptor, const tcp& protocol) {
@@ -250,7 +250,7 @@ void RpcServer::Impl::take(host::Descriptor descriptor, const tcp& protocol) {
   if (open >= options.connections_max + options.peer_connections_max || !descriptors_left) {
     ++refused;
     wire::LogFields line;
-    line.add("event", "connection_refused").add("connections_max", options.connections_max);
+    line.add(wire::Event::connection_refused).add("connections_max", options.connections_max);
     if (!descriptors_left) {
       line.add("why", "few descriptors are left");
     }
@@ -328,7 +328,7 @@ void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
     // A client with another secret is mostly a replica. It stays outside until an operator acts.
     const Level level = error->code == FailureReason::secret_is_unknown ? Level::warn : Level::info;
     wire::LogFields fields;
-    fields.add("event", "rpc_dropped")
+    fields.add(wire::Event::rpc_dropped)
         .add("from", connection.caller().address)
         .add("why", error->message);
     notice(level,

@@ -8,6 +8,7 @@
 #include "common/kv/failure_reason.h"
 #include "common/replica/members/fresh_id.h"
 #include "common/replica/members/handshake.h"
+#include "common/wire/logfmt.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
@@ -60,8 +61,8 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
 
 void MemberChanges::end(Status status, const Error& why, Effects& out) {
   if (status != Status::ok) {
-    log_event(out, options_.log_level, Level::warn, coordinator_role, "members_unchanged",
-              [&](wire::LogFields& fields) {
+    log_event(out, options_.log_level, Level::warn, coordinator_role,
+              wire::Event::members_unchanged, [&](wire::LogFields& fields) {
                 fields.add("on", request_.what().node.value).add("why", why.message);
               });
   }

@@ -35,8 +35,12 @@ constexpr std::array<MessageLabel, 16> message_labels{{
 static_assert(message_labels.size() == static_cast<std::size_t>(MessageKind::lease_grant));
 
 /// In the order of VoteValue.
-constexpr std::array<std::string_view, 6> vote_names{"yes",      "busy",      "refused",
-                                                     "diverged", "withdrawn", "no_room"};
+constexpr std::array<std::string_view, 6> vote_names{"yes",
+                                                     wire::words::busy,
+                                                     wire::words::refused,
+                                                     wire::words::diverged,
+                                                     wire::words::withdrawn,
+                                                     wire::words::no_room};
 static_assert(vote_names.size() == static_cast<std::size_t>(last_of(VoteValue{})) + 1);
 
 /// The start of a Transaction.

@@ -1,5 +1,7 @@
 #include "phase3_2pc/replica/notes.h"
 
+#include "common/wire/logfmt.h"
+
 namespace kv::two_phase {
 namespace {
 
@@ -18,7 +20,7 @@ void log_applied(Effects& out, Level wanted, std::string_view role,
   }
   for (const Part& part : transaction.parts) {
     if (part.change != Change::none) {
-      log_event(out, wanted, Level::debug, role, "apply", [&](wire::LogFields& fields) {
+      log_event(out, wanted, Level::debug, role, wire::Event::apply, [&](wire::LogFields& fields) {
         add_names(fields, transaction);
         add_change(fields, part);
       });
@@ -29,7 +31,7 @@ void log_applied(Effects& out, Level wanted, std::string_view role,
 }  // namespace
 
 void log_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited) {
-  log_event(out, wanted, level_of_wait(waited), coordinator_role, "begin",
+  log_event(out, wanted, level_of_wait(waited), coordinator_role, wire::Event::begin,
             [&](wire::LogFields& fields) {
               add_names(fields, transaction);
               if (transaction.origin.client.empty() && transaction.parts.size() == 1) {
@@ -40,13 +42,13 @@ void log_begin(Effects& out, Level wanted, const Transaction& transaction, Durat
 }
 
 void log_repetition(Effects& out, Level wanted, const Origin& origin) {
-  log_event(out, wanted, Level::debug, coordinator_role, "repetition",
+  log_event(out, wanted, Level::debug, coordinator_role, wire::Event::repetition,
             [&](wire::LogFields& fields) { add_op(fields, origin); });
 }
 
 void log_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,
               Duration took) {
-  log_event(out, wanted, level_of_wait(took), coordinator_role, "vote",
+  log_event(out, wanted, level_of_wait(took), coordinator_role, wire::Event::vote,
             [&](wire::LogFields& fields) {
               add_names(fields, transaction);
               fields.add("from", from.value).add("says", yes ? "yes" : "no");
@@ -59,10 +61,10 @@ void log_no_vote(Effects& out, Level wanted, const Transaction& transaction, Nod
   log_vote(out, wanted, transaction, from, false, Duration{});
   if (vote == VoteValue::busy || vote == VoteValue::refused) {
     // The client never hears of this abort, so `quintet compare` counts these lines.
-    log_event(out, wanted, Level::info, coordinator_role, "retry",
+    log_event(out, wanted, Level::info, coordinator_role, wire::Event::retry,
               [&](wire::LogFields& fields) { add_names(fields, transaction); });
   } else if (vote == VoteValue::diverged) {
-    log_event(out, wanted, Level::error, coordinator_role, "divergence",
+    log_event(out, wanted, Level::error, coordinator_role, wire::Event::divergence,
               [&](wire::LogFields& fields) {
                 add_txn(fields, transaction.id);
                 fields.add("from", from.value).add("key", transaction.parts.front().key);
@@ -71,25 +73,26 @@ void log_no_vote(Effects& out, Level wanted, const Transaction& transaction, Nod
 }
 
 void log_decision(Effects& out, Level wanted, const Transaction& transaction, bool commit) {
-  log_event(out, wanted, Level::debug, coordinator_role, "decide", [&](wire::LogFields& fields) {
-    add_names(fields, transaction);
-    fields.add("decision", commit ? "commit" : "abort");
-  });
+  log_event(out, wanted, Level::debug, coordinator_role, wire::Event::decide,
+            [&](wire::LogFields& fields) {
+              add_names(fields, transaction);
+              fields.add("decision", commit ? "commit" : "abort");
+            });
   if (commit) {
     log_applied(out, wanted, coordinator_role, transaction);
   }
 }
 
 void log_prepared(Effects& out, Level wanted, const Transaction& transaction) {
-  log_event(out, wanted, Level::debug, participant_role, "prepare",
+  log_event(out, wanted, Level::debug, participant_role, wire::Event::prepare,
             [&](wire::LogFields& fields) { add_names(fields, transaction); });
 }
 
 void log_outcome(Effects& out, Level wanted, const Transaction& transaction, bool commit,
                  Duration in_doubt) {
   log_event(
-      out, wanted, level_of_wait(in_doubt), participant_role, commit ? "commit" : "abort",
-      [&](wire::LogFields& fields) {
+      out, wanted, level_of_wait(in_doubt), participant_role,
+      commit ? wire::Event::commit : wire::Event::abort, [&](wire::LogFields& fields) {
         add_names(fields, transaction);
         if (in_doubt >= slow_wait_min) {
           fields.add("key", transaction.parts.front().key).add("in_doubt_us", in_doubt.count());
@@ -102,10 +105,11 @@ void log_outcome(Effects& out, Level wanted, const Transaction& transaction, boo
 
 void log_in_doubt(Effects& out, Level wanted, const Transaction& transaction, std::string_view key,
                   Duration age) {
-  log_event(out, wanted, Level::warn, participant_role, "in_doubt", [&](wire::LogFields& fields) {
-    add_names(fields, transaction);
-    fields.add("key", key).add("age_us", age.count());
-  });
+  log_event(out, wanted, Level::warn, participant_role, wire::Event::in_doubt,
+            [&](wire::LogFields& fields) {
+              add_names(fields, transaction);
+              fields.add("key", key).add("age_us", age.count());
+            });
 }
 
 }  // namespace kv::two_phase

@@ -17,13 +17,13 @@ inline constexpr std::string_view participant_role = "participant";
 
 /// `add_fields(LogFields&)` adds the fields of the event.
 template <typename AddFields>
-void log_event(Effects& out, Level wanted, Level level, std::string_view role,
-               std::string_view event, AddFields add_fields) {
+void log_event(Effects& out, Level wanted, Level level, std::string_view role, wire::Event event,
+               AddFields add_fields) {
   if (level < wanted) {
     return;
   }
   wire::LogFields fields;
-  fields.add("role", role).add("event", event);
+  fields.add("role", role).add(event);
   add_fields(fields);
   out.notes.push_back({level, std::move(fields).text()});
 }

@@ -6,6 +6,7 @@
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
 #include "common/replica/members/fresh_id.h"
+#include "common/wire/logfmt.h"
 #include "phase3_2pc/replica/notes.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
@@ -94,7 +95,7 @@ void TwoPhaseReplica::on_handshake(Instant now, NodeId from, const Handshake& ha
 }
 
 void TwoPhaseReplica::log_lost_disk(NodeId of, NodeId from, Effects& out) const {
-  log_event(out, options_.log_level, Level::error, participant_role, "disk_lost",
+  log_event(out, options_.log_level, Level::error, participant_role, wire::Event::disk_lost,
             [&](wire::LogFields& fields) { fields.add("of", of.value).add("from", from.value); });
 }
 
@@ -280,7 +281,7 @@ void TwoPhaseReplica::advance_member_changes(Instant now, Effects& out) {
 
 /// Switches all parts to a member list that has become valid.
 void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& out) {
-  log_event(out, options_.log_level, Level::info, participant_role, "members",
+  log_event(out, options_.log_level, Level::info, participant_role, wire::Event::members,
             [&](wire::LogFields& fields) {
               const auto number_of = [](const DiskOfMember& member) { return member.node.value; };
               const std::string nodes = joined(transformed(configured.now.members, number_of), ",");

@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/replica/members/fresh_id.h"
 #include "common/replica/members/handshake.h"
+#include "common/wire/logfmt.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
@@ -314,14 +315,15 @@ void TwoPhaseReplica::on_heartbeat(Instant now, NodeId from, const Heartbeat& he
   const bool comparable = heartbeat.applied == state.applied() && participant_.prepared() == 0;
   if (comparable && heartbeat.checksum != state.checksum() && alarm_due(now, from)) {
     suspect(from);
-    log_event(out, options_.log_level, Level::error, participant_role, "divergence",
+    log_event(out, options_.log_level, Level::error, participant_role, wire::Event::divergence,
               [&](wire::LogFields& fields) {
                 fields.add("from", from.value).add("applied", heartbeat.applied);
               });
   }
   if (heartbeat.presumes_commit != (options_.presumed == Presumed::commit) &&
       alarm_due(now, from)) {
-    log_event(out, options_.log_level, Level::error, coordinator_role, "presumptions_differ",
+    log_event(out, options_.log_level, Level::error, coordinator_role,
+              wire::Event::presumptions_differ,
               [&](wire::LogFields& fields) { fields.add("from", from.value); });
   }
 }
@@ -365,7 +367,7 @@ bool TwoPhaseReplica::is_well_formed(NodeId from, const Transaction& transaction
 }
 
 void TwoPhaseReplica::log_malformed(NodeId from, Effects& out) const {
-  log_event(out, options_.log_level, Level::warn, participant_role, "malformed",
+  log_event(out, options_.log_level, Level::warn, participant_role, wire::Event::malformed,
             [&](wire::LogFields& fields) { fields.add("from", from.value); });
 }
 

@@ -8,6 +8,7 @@
 #include "common/kv/session_expiry.h"
 #include "common/replica/members/member_rules.h"
 #include "common/wire/hop_fields.h"
+#include "common/wire/log_events.h"
 #include "phase3_2pc/requests/denials.h"
 
 namespace kv::two_phase {
@@ -41,7 +42,8 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
     send_copy(now, waiting);
   }
   if (options_.log_level <= Level::debug) {
-    out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command, "to", to)});
+    out.notes.push_back(
+        {Level::debug, wire::hop_fields(wire::Event::forwarded, command, "to", to)});
   }
   dues_.push_back({now + options_.forward_again_after, id});
 }
@@ -68,8 +70,8 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
     return;
   }
   if (options_.log_level <= Level::debug) {
-    out.notes.push_back(
-        {Level::debug, wire::hop_fields("forward_reply", waiting.forward.command, "from", from)});
+    out.notes.push_back({Level::debug, wire::hop_fields(wire::Event::forward_reply,
+                                                        waiting.forward.command, "from", from)});
   }
   if (!reply.taken && has_copy(waiting.promised, reply.number)) {
     return;  // a later boot ignored a repeated message; an earlier one accepted it

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "common/sim/program/simulator_program.h"
+#include "common/wire/log_events.h"
 #include "phase3_2pc/replica/choices.h"
 #include "phase3_2pc/sim/sim_protocol.h"
 
@@ -18,9 +19,9 @@ std::vector<sim::RareBranch> rare_branches() {
       {"forwards_max", "wait for their home"},
       {"reads_waiting_max", "too many reads wait"},
       {"no_lease", "has no lease"},
-      {"in_doubt", "event=in_doubt;"},
-      {"retry", "event=retry;"},
-      {"disk_lost", "event=disk_lost;"},
+      sim::branch_of(wire::Event::in_doubt),
+      sim::branch_of(wire::Event::retry),
+      sim::branch_of(wire::Event::disk_lost),
       {"force_needed", "use --force"},
   };
 }

@@ -4,6 +4,7 @@
 
 #include "common/core/quorum.h"
 #include "common/core/varint.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/requests/operation_notes.h"
 #include "phase4_paxos/roles/local_messages.h"
 
@@ -118,7 +119,7 @@ void AcceptorRecovery::say_what_it_waits_for(Instant now, RoleOutput& output) {
   }
   say_at_ = now + say_every;
   output.log_event(Level::warn,
-                   event_of("acceptor", "remembers_nothing")
+                   event_of("acceptor", wire::Event::remembers_nothing)
                        .add("told_by", told_all())
                        .add("needs", majority(members_.size()))
                        .add("why",

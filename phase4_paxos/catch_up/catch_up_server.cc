@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/replica/members/fresh_id.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
@@ -67,9 +68,10 @@ void CatchUpServer::send_chunks(Instant now, NodeId to, const SnapshotAsk& ask, 
         std::make_unique<OutgoingSnapshot>(*state.machine, applied, std::move(head), id, to, now);
     has_receiver_begun_ = false;
     readers_[to] = {.from = applied + 1};
-    output.log_event(
-        Level::info,
-        event_of("learner", "image_lent").add("to", to.value).add("slot", applied.value).text());
+    output.log_event(Level::info, event_of("learner", wire::Event::image_lent)
+                                      .add("to", to.value)
+                                      .add("slot", applied.value)
+                                      .text());
   }
   if (same) {  // requests for the first chunk don't prolong a transfer
     has_receiver_begun_ = true;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/replica/members/contradiction.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
@@ -33,7 +34,7 @@ void DivergenceCheck::compare(Slot at, std::uint64_t checksum, const SlotLog& lo
   const std::uint64_t ours = log[at].checksum;
   if (ours != checksum) {
     diverged_ = true;
-    output.log_event(Level::error, event_of("learner", "divergence")
+    output.log_event(Level::error, event_of("learner", wire::Event::divergence)
                                        .add("slot", at.value)
                                        .add("checksum", ours)
                                        .add("leaders", checksum)
@@ -68,7 +69,7 @@ void DivergenceCheck::compare(NodeId from, const Learned& learned, const SlotLog
 
 void DivergenceCheck::stop_contradicted(NodeId from, Slot slot, RoleOutput& output) {
   if (!std::exchange(diverged_, true)) {
-    output.log_event(Level::error, event_of("learner", contradicted_event)
+    output.log_event(Level::error, event_of("learner", wire::Event::contradicted)
                                        .add("from", from.value)
                                        .add("slot", slot.value)
                                        .add("why", why_contradicted)

@@ -5,6 +5,7 @@
 #include "common/core/quorum.h"
 #include "common/kv/failure_reason.h"
 #include "common/replica/members/member_rules.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
@@ -112,7 +113,7 @@ bool LeadershipTransfer::on_willing(Instant now, NodeId from, const Willing& wil
   offer_ends_at_ = {};
   successor_ = from;
   resume_at_ = now + take_over_timeout_;
-  log("transfer", Level::info, proposer.ballot, output);
+  log(wire::Event::transfer, Level::info, proposer.ballot, output);
   return true;
 }
 
@@ -125,12 +126,12 @@ void LeadershipTransfer::on_stopping(Instant now, NodeId from) {
 
 void LeadershipTransfer::begin_ballot(const Ballot& ballot, RoleOutput& output) {
   if (resume_at_ != never) {
-    log("transfer_aborted", Level::warn, ballot, output);
+    log(wire::Event::transfer_aborted, Level::warn, ballot, output);
     end_wait();
   }
 }
 
-void LeadershipTransfer::log(const char* event, Level level, const Ballot& ballot,
+void LeadershipTransfer::log(wire::Event event, Level level, const Ballot& ballot,
                              RoleOutput& output) const {
   output.log_event(level, event_of("proposer", event)
                               .add("ballot", to_text(ballot))

@@ -17,6 +17,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/leader/proposer_view.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/options.h"
@@ -62,7 +63,7 @@ class LeadershipTransfer {
   bool may_succeed(NodeId node) const { return !passed_over_.contains(node); }
   bool has_heard_recently(NodeId node, Instant now, const ProposerView& leader) const;
   void offer_to(NodeId node, const ProposerView& leader, RoleOutput& output) const;
-  void log(const char* event, Level level, const Ballot& ballot, RoleOutput& output) const;
+  void log(wire::Event event, Level level, const Ballot& ballot, RoleOutput& output) const;
 
   Duration election_timeout_;
   Duration take_over_timeout_;

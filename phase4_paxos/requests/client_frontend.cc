@@ -11,6 +11,7 @@
 #include "common/kv/session_expiry.h"
 #include "common/store/sessions.h"
 #include "common/wire/hop_fields.h"
+#include "common/wire/log_events.h"
 #include "common/wire/text/line.h"
 #include "phase4_paxos/requests/operation_notes.h"
 
@@ -203,7 +204,7 @@ void ClientFrontend::forward_batches(Instant now, RoleOutput& output) {
   bytes_ += message.size() - next.commands.size();
   open_bytes_ += message.size();
   if (output.logs(Level::debug)) {
-    output.log_event(Level::debug, event_of("desk", "forward")
+    output.log_event(Level::debug, event_of("desk", wire::Event::forward)
                                        .add("parcel", id.number)
                                        .add("commands", next.command_count)
                                        .add("to", leader_.node)
@@ -223,11 +224,11 @@ void ClientFrontend::ask(Instant now, RoleOutput& output) {
   asked_ = std::exchange(reads_, {});
   asked_->number = ++last_read_ask_;
   asked_->sent_at = now;
-  log_reads("read_query", "to", output);
+  log_reads(wire::Event::read_query, "to", output);
   output.send_before_sync({leader_.node}, pack(ReadAsk{boot_, asked_->number}));
 }
 
-void ClientFrontend::log_reads(const char* event, const char* side, RoleOutput& output) const {
+void ClientFrontend::log_reads(wire::Event event, const char* side, RoleOutput& output) const {
   if (!asked_ || !output.logs(Level::debug) || leader_.node == self_.value) {
     return;
   }
@@ -261,7 +262,7 @@ void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
   }
   if (asked_ && (all || now - asked_->sent_at >= options_.resend_after)) {
     asked_->sent_at = now;
-    log_reads("read_query", "to", output);
+    log_reads(wire::Event::read_query, "to", output);
     output.send_before_sync({leader_.node}, pack(ReadAsk{boot_, asked_->number}));
   }
 }
@@ -411,7 +412,7 @@ void ClientFrontend::on_read_at(Instant now, const ReadAt& read_at, RoleOutput& 
     return;
   }
   asked_->slot = read_at.slot;
-  log_reads("read_grant", "from", output);
+  log_reads(wire::Event::read_grant, "from", output);
   answered_.push_back(*std::exchange(asked_, std::nullopt));
   pass_reads_to_learner(output);
 }

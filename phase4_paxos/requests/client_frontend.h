@@ -25,6 +25,7 @@
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/replica/links/link_monitor.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/options.h"
 #include "phase4_paxos/requests/command_batch.h"
@@ -136,7 +137,7 @@ class ClientFrontend {
   bool may_read_alone(Instant now, const Command& command) const;
   void forward_batches(Instant now, RoleOutput& output);
   void ask(Instant now, RoleOutput& output);
-  void log_reads(const char* event, const char* side, RoleOutput& output) const;
+  void log_reads(wire::Event event, const char* side, RoleOutput& output) const;
   void send_again(Instant now, bool all, RoleOutput& output);
   void give_up(Instant oldest, const char* why_here, const char* why_away, RoleOutput& output);
   void recover_lost_replies(Open& open, RoleOutput& output);

@@ -36,9 +36,9 @@ void for_each_in_value(ByteView value, Take take) {
 
 }  // namespace
 
-wire::LogFields event_of(std::string_view role, std::string_view event) {
+wire::LogFields event_of(std::string_view role, wire::Event event) {
   wire::LogFields fields;
-  fields.add("role", role).add("event", event);
+  fields.add("role", role).add(event);
   return fields;
 }
 
@@ -56,13 +56,13 @@ void log_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& outpu
     return;
   }
   for_each_in_batch(batch, [&](const Command& command) {
-    output.log_event(Level::debug, wire::hop_fields("forwarded", command, "to", leader));
+    output.log_event(Level::debug, wire::hop_fields(wire::Event::forwarded, command, "to", leader));
   });
 }
 
 void log_adopted(const Proposal& adopted, const Ballot& ballot, RoleOutput& output) {
   if (output.logs(Level::debug)) {
-    output.log_event(Level::debug, event_of("proposer", "adopt")
+    output.log_event(Level::debug, event_of("proposer", wire::Event::adopt)
                                        .add("slot", adopted.slot.value)
                                        .add("ballot", to_text(ballot))
                                        .add("accepted_in", to_text(adopted.ballot))
@@ -79,11 +79,11 @@ void log_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& o
   };
   std::size_t commands = 0;
   for_each_in_value(value, [&commands](const Command&) { ++commands; });
-  wire::LogFields fields = event_of("proposer", "propose");
+  wire::LogFields fields = event_of("proposer", wire::Event::propose);
   output.log_event(Level::debug, add_slot_and_ballot(fields).add("bytes", value.size()).text());
   for_each_in_value(value, [&](const Command& command) {
     if (!command.origin.client.empty() || !command.key.empty()) {
-      fields = event_of("proposer", "in_slot");
+      fields = event_of("proposer", wire::Event::in_slot);
       wire::add_operation(fields, command);
       add_slot_and_ballot(fields).add("commands", commands);
       if (command.origin.client.empty()) {
@@ -96,7 +96,7 @@ void log_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& o
 
 void log_accepted(const Accepted& accepted, NodeId from, RoleOutput& output) {
   if (!accepted.slots.empty() && output.logs(Level::debug)) {
-    wire::LogFields fields = event_of("proposer", "accepted");
+    wire::LogFields fields = event_of("proposer", wire::Event::accepted);
     fields.add("slot", accepted.slots.back().last.value).add("from", from.value);
     fields.add("first", accepted.slots.front().first.value);
     add_slots(fields, accepted);
@@ -106,7 +106,7 @@ void log_accepted(const Accepted& accepted, NodeId from, RoleOutput& output) {
 
 void log_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, RoleOutput& output) {
   if (const Level level = level_of_wait(took); output.logs(level)) {
-    output.log_event(level, event_of("proposer", "chosen")
+    output.log_event(level, event_of("proposer", wire::Event::chosen)
                                 .add("slot", slot.value)
                                 .add("ballot", to_text(ballot))
                                 .add("from", from.value)
@@ -122,7 +122,7 @@ void log_applied(const Command& command, const Reply& reply, Slot slot, const St
   for_each_command(command, [&](const Command& each) {
     Reply own{.status = reply.status};
     check(!is_group(command.verb) || take_reply(replies, own));
-    wire::LogFields fields = event_of("learner", "apply");
+    wire::LogFields fields = event_of("learner", wire::Event::apply);
     fields.add("op", wire::id_of(each)).add("slot", slot.value).add("verb", name_of(each.verb));
     fields.add("key", each.key).add("result", name_of(own.status));
     if (const char* const why = machine.why_skipped(number++)) {

@@ -15,7 +15,7 @@
 namespace kv::paxos {
 
 /// Returns the first two fields of a role's log line.
-wire::LogFields event_of(std::string_view role, std::string_view event);
+wire::LogFields event_of(std::string_view role, wire::Event event);
 
 /// Adds `slots=1-3,5-5` if the message has several ranges of slots.
 void add_slots(wire::LogFields& fields, const Accepted& accepted);

@@ -105,7 +105,7 @@ void Acceptor::persist(const Prepare& prepare, RoleOutput& output) const {
   if (output.logs(Level::debug)) {
     output.log_event(Level::debug, wire::LogFields{}
                                        .add("role", "acceptor")
-                                       .add("event", "promise")
+                                       .add(wire::Event::promise)
                                        .add("ballot", to_text(prepare.ballot))
                                        .add("from_slot", prepare.from.value)
                                        .text());
@@ -119,7 +119,7 @@ void Acceptor::persist(const Accept& accept, ByteView record, RoleOutput& output
   if (output.logs(Level::debug)) {
     output.log_event(Level::debug, wire::LogFields{}
                                        .add("role", "acceptor")
-                                       .add("event", "accept")
+                                       .add(wire::Event::accept)
                                        .add("slot", accept.slot.value)
                                        .add("ballot", to_text(accept.ballot))
                                        .text());

@@ -6,6 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/learner.h"
 #include "phase4_paxos/requests/command_batch.h"
 #include "phase4_paxos/requests/operation_notes.h"
@@ -138,7 +139,7 @@ void Learner::mark_applied(Slot slot) {
 void Learner::after_reconfigure(Slot slot, bool took_effect, RoleOutput* output) {
   divergence_.check_feature_level(configurations());
   if (output != nullptr && took_effect) {
-    output->log_event(Level::info, event_of("learner", "members")
+    output->log_event(Level::info, event_of("learner", wire::Event::members)
                                        .add("slot", slot.value)
                                        .add("from_slot", configurations().latest().from.value)
                                        .add("members", configurations().latest().text())
@@ -218,7 +219,7 @@ void Learner::on_snapshot_chunk(Instant now, const SnapshotChunk& chunk, ByteVie
   reports_.on_chunk();
   if (auto snapshot = client_.take_complete_snapshot()) {
     install(std::move(*snapshot));
-    output.log_event(Level::info, event_of("learner", "image_taken")
+    output.log_event(Level::info, event_of("learner", wire::Event::image_taken)
                                       .add("from", chunk.from)
                                       .add("slot", applied().value)
                                       .text());

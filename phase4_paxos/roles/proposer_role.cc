@@ -131,11 +131,11 @@ void Proposer::begin_ballot(Instant now, RoleOutput& output) {
   reconfiguration_.begin_ballot(quorums_);
   queue_.begin_ballot();
   reads_.abandon_round();
-  log_stage("prepare", "", output);
+  log_stage(wire::Event::prepare, "", output);
 }
 
 void Proposer::announce_leadership(RoleOutput& output) const {
-  log_stage("leader", "", output);
+  log_stage(wire::Event::leader, "", output);
   for (const auto& [slot, proposal] : adopted_) {
     log_adopted(proposal, ballot_, output);
   }
@@ -152,7 +152,7 @@ void Proposer::announce_leadership(RoleOutput& output) const {
 /// so this proposer keeps its clients' requests and tries again.
 void Proposer::end_ballot(Instant now, const char* why, RoleOutput& output) {
   if (stage_ != Stage::following) {
-    log_stage("follow", why, output);
+    log_stage(wire::Event::follow, why, output);
     if (is_leaderless() && links_.are_slow()) {
       back_off_.on_slow_loss(now, random_);
     }
@@ -382,7 +382,7 @@ void Proposer::check_leadership(Instant now, RoleOutput& output) {
   const Instant since = election_.heard_at();
   const VoterSet alive = acceptors_.alive(now, since, heartbeats_.round(), links_);
   if (!quorums_.is_majority_from(chosen() + 1, alive)) {
-    return follow(now, "no majority answers", output);
+    return follow(now, wire::words::no_majority_answers, output);
   }
   if (chosen() >= adopted_end_ &&
       quorums_.is_majority_from(chosen() + 1, acceptors_.heard_after(since))) {
@@ -521,8 +521,9 @@ void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
   election_.succeed_at(
       now + successor_delay(self_, node, learner_.configurations().nodes(), options_.beat_every));
   if (output.logs(Level::info)) {
-    output.log_event(Level::info,
-                     event_of("proposer", "leader_given_up").add("leader", node.value).text());
+    output.log_event(
+        Level::info,
+        event_of("proposer", wire::Event::leader_given_up).add("leader", node.value).text());
   }
 }
 
@@ -543,12 +544,12 @@ ProposerView Proposer::view() const {
           .leads_since = election_.heard_at()};
 }
 
-void Proposer::log_stage(const char* event, const char* why, RoleOutput& output) const {
+void Proposer::log_stage(wire::Event event, const char* why, RoleOutput& output) const {
   if (!output.logs(Level::info)) {
     return;
   }
   wire::LogFields fields;
-  fields.add("role", "proposer").add("event", event).add("ballot", to_text(ballot_));
+  fields.add("role", "proposer").add(event).add("ballot", to_text(ballot_));
   if (stage_ == Stage::preparing) {
     fields.add("from_slot", promises_.from().value);
   } else if (leading()) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/sim/program/simulator_program.h"
+#include "common/wire/log_events.h"
 #include "phase4_paxos/roles/threads_default.h"
 #include "phase4_paxos/sim/sim_protocol.h"
 
@@ -16,14 +17,10 @@ namespace {
 /// What runs with an operator must reach.
 std::vector<sim::RareBranch> rare_branches() {
   return {
-      {"frontend_bytes_max", "too many commands wait"},
-      {"image_lent", "event=image_lent;"},
-      {"image_taken", "event=image_taken;"},
-      {"no_member", "is no member"},
-      {"leader_given_up", "event=leader_given_up;"},
-      {"transfer", "event=transfer;"},
-      {"transfer_aborted", "event=transfer_aborted;"},
-      {"resigned", "resign is done;"},
+      {"frontend_bytes_max", "too many commands wait"}, sim::branch_of(wire::Event::image_lent),
+      sim::branch_of(wire::Event::image_taken),         {"no_member", "is no member"},
+      sim::branch_of(wire::Event::leader_given_up),     sim::branch_of(wire::Event::transfer),
+      sim::branch_of(wire::Event::transfer_aborted),    {"resigned", "resign is done;"},
       {"too_few_stay", "too few voters stay"},
   };
 }

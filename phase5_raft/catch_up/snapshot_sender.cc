@@ -11,7 +11,7 @@ void SnapshotSender::begin(Instant now, NodeId to, InstallSnapshot head, std::ui
                            Effects& out) {
   state_->begin_sending();
   out.notes.push_back({Level::info, wire::LogFields{}
-                                        .add("event", "image_begins")
+                                        .add(wire::Event::image_begins)
                                         .add("term", head.term.value)
                                         .add("to", to.value)
                                         .add("index", head.last_index.value)
@@ -27,7 +27,7 @@ void SnapshotSender::tick(Instant now, const Followers& followers, std::uint64_t
   if (!needed || now - outgoing_->progress >= timeout_) {
     out.notes.push_back(
         {Level::warn,
-         wire::LogFields{}.add("event", "image_given_up").add("to", outgoing_->to.value).text()});
+         wire::LogFields{}.add(wire::Event::image_given_up).add("to", outgoing_->to.value).text()});
     return end();
   }
   // On a narrow link chunks are late, and repeating them would make them later. They count as lost
@@ -69,7 +69,7 @@ std::optional<Index> SnapshotSender::on(Instant now, NodeId from, const Installe
     const Index last = snapshot.head.last_index;
     end();
     out.notes.push_back({Level::info, wire::LogFields{}
-                                          .add("event", "image_taken")
+                                          .add(wire::Event::image_taken)
                                           .add("to", from.value)
                                           .add("index", last.value)
                                           .text()});

@@ -33,7 +33,7 @@ NodeId best_successor(Instant now, const Followers& followers, const Membership&
 
 void log_transfer(Term term, NodeId to, Effects& out) {
   out.notes.push_back({Level::info, wire::LogFields{}
-                                        .add("event", "transfer")
+                                        .add(wire::Event::transfer)
                                         .add("term", term.value)
                                         .add("to", to.value)
                                         .text()});
@@ -127,7 +127,7 @@ void LeadershipTransfer::advance(Instant now, Term term, Index last, Followers& 
     }
     again_at_ = now + timeout_;  // waiting requests go first
     out.notes.push_back({Level::warn, wire::LogFields{}
-                                          .add("event", "transfer_aborted")
+                                          .add(wire::Event::transfer_aborted)
                                           .add("term", term.value)
                                           .add("to", attempt_->to.value)
                                           .text()});

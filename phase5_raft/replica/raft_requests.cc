@@ -53,7 +53,7 @@ void RaftStore::propose(Instant now, const Command& command, Waiting who, Effect
   }
   waiting_.push_back(who);
   if (logs(Level::debug)) {
-    log_op("propose", who.index, command, out);
+    log_op(wire::Event::propose, who.index, command, out);
   }
 }
 
@@ -118,7 +118,7 @@ void RaftStore::want_flush_of_forwarded(Instant now) {
 void RaftStore::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
   if (forwarded.term == Term{}) {
     wire::LogFields fields;
-    fields.add("event", "malformed").add("from", from.value).add("why", why_leader_is_too_old);
+    fields.add(wire::Event::malformed).add("from", from.value).add("why", why_leader_is_too_old);
     return out.notes.push_back({Level::error, std::move(fields).text()});
   }
   forwarded_.on(from, forwarded, out);
@@ -284,7 +284,7 @@ void RaftStore::apply_one(const EntryView& entry, Effects& out) {
   check(read_log_command(entry.payload, entry_));  // The leader validated it before proposing.
   machine_->apply(entry_, reply_, reply_bytes_wanted(entry_.command.origin));
   if (logs(Level::debug) && now_ != Instant{}) {
-    log_op("apply", applied_, entry_.command, out);
+    log_op(wire::Event::apply, applied_, entry_.command, out);
   }
   if (!proposed_.empty() && !entry_.command.origin.client.empty()) {
     const auto found = proposed_.find(hash_of_origin(entry_.command.origin));

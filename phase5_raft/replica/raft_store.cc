@@ -8,6 +8,7 @@
 #include "common/replica/members/contradiction.h"
 #include "common/replica/members/handshake.h"
 #include "common/wire/hop_fields.h"
+#include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
 #include "phase5_raft/requests/log_command.h"
 
@@ -276,7 +277,7 @@ void RaftStore::receive(Instant now, NodeId from, ByteView message, Effects& out
   const std::optional<Message> decoded = decode_message(message);
   if (!decoded) {
     out.notes.push_back(
-        {Level::error, LogFields{}.add("event", "malformed").add("from", from.value).text()});
+        {Level::error, LogFields{}.add(wire::Event::malformed).add("from", from.value).text()});
     return;
   }
   if (std::holds_alternative<RequestVote>(*decoded) && raft_.leads() &&
@@ -501,7 +502,7 @@ void RaftStore::compare(const Sample& said, Effects& out) {
   // We can't tell which of the two is right, so this replica stops serving.
   diverged_ = true;
   out.notes.push_back({Level::error, LogFields{}
-                                         .add("event", "divergence")
+                                         .add(wire::Event::divergence)
                                          .add("index", said.index.value)
                                          .add("checksum", ours->checksum)
                                          .add("leaders", said.checksum)
@@ -510,12 +511,12 @@ void RaftStore::compare(const Sample& said, Effects& out) {
 }
 
 /// Logs a line for each command of the entry.
-void RaftStore::log_op(const char* event, Index index, const Command& command, Effects& out) const {
+void RaftStore::log_op(wire::Event event, Index index, const Command& command, Effects& out) const {
   const bool is_applied = index == applied_;
   std::size_t number = 0;
   for_each_command(command, [&](const Command& each) {
     LogFields fields;
-    wire::add_operation(fields.add("event", event), each);
+    wire::add_operation(fields.add(event), each);
     fields.add("index", index.value).add("term", raft_.term().value);
     const bool has_id = !each.origin.client.empty();
     if (is_applied || !has_id) {

@@ -25,6 +25,7 @@
 #include "common/replica/members/disk_identity_wiring.h"
 #include "common/replica/members/members.h"
 #include "common/store/state_machine.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/members/member_changes.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/replica/replica_options.h"
@@ -180,7 +181,7 @@ class RaftStore final : private StateSnapshots {
   void answer(RequestId id, Status status, const char* why, Effects& out);
   void refuse_as_diverged(RequestId id, Effects& out);
   bool logs(Level level) const { return level >= options_.log_level; }
-  void log_op(const char* event, Index index, const Command& command, Effects& out) const;
+  void log_op(wire::Event event, Index index, const Command& command, Effects& out) const;
 
   const NodeId self_;
   const RaftReplicaOptions options_;

@@ -8,6 +8,7 @@
 #include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/requests/log_command.h"
 
 namespace kv::raft {
@@ -65,7 +66,7 @@ ForwardedWrites::Write* ForwardedWrites::find(std::uint64_t number) {
   return found.done ? nullptr : &found;
 }
 
-void ForwardedWrites::log_hop(const char* event, const Write& write, const char* side, NodeId peer,
+void ForwardedWrites::log_hop(wire::Event event, const Write& write, const char* side, NodeId peer,
                               Effects& out) const {
   if (options_.log_level > Level::debug) {
     return;
@@ -183,7 +184,7 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
       send();
     }
     forward.commands.push_back({each.number, each.command, follows});
-    log_hop("forwarded", each, "to", leader, out);
+    log_hop(wire::Event::forwarded, each, "to", leader, out);
     bytes += each.command.size();
     each.asked = now;
     each.asked_before = each.maybe_taken;
@@ -218,7 +219,7 @@ void ForwardedWrites::on(NodeId from, const Forwarded& forwarded, Effects& out) 
     if (asked == nullptr) {
       continue;
     }
-    log_hop("forward_reply", *asked, "from", from, out);
+    log_hop(wire::Event::forward_reply, *asked, "from", from, out);
     if (each.not_taken == 0) {
       asked->leaders_result = {{from, forwarded.term}, forwarded.commit, each.reply};
       committed_.push_back(each.number);

@@ -28,6 +28,7 @@
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
 #include "common/replica/links/link_monitor.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/raft_log.h"
 #include "phase5_raft/replica/replica_options.h"
@@ -126,7 +127,7 @@ class ForwardedWrites {
   void send_again(Write& write);
   void send_again_from(std::uint64_t number);
   void drop_finished();
-  void log_hop(const char* event, const Write& write, const char* side, NodeId peer,
+  void log_hop(wire::Event event, const Write& write, const char* side, NodeId peer,
                Effects& out) const;
   std::size_t forwarded_bytes(Instant now) const;
 

@@ -5,6 +5,7 @@
 
 #include "common/kv/command_group.h"
 #include "common/wire/hop_fields.h"
+#include "common/wire/log_events.h"
 
 namespace kv::raft {
 namespace {
@@ -60,7 +61,7 @@ void Reads::flush(Instant now, Effects& out) {
     begin_query(now);
     asked_.push_back(
         {.number = next_query_++, .index = {}, .asked = now, .reads = std::exchange(fresh_, {})});
-    log_hop("read_query", asked_.back(), "to", raft_.leader(), out);
+    log_hop(wire::Event::read_query, asked_.back(), "to", raft_.leader(), out);
     return ask_leader(asked_.back().number, out);
   }
   // Raft 8: a leader has the latest information on which entries are committed only after it has
@@ -83,7 +84,7 @@ void Reads::ask_leader(std::uint64_t number, Effects& out) const {
   out.send_before_sync(raft_.leader(), encode_message(ReadQuery{.boot = boot_, .number = number}));
 }
 
-void Reads::log_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
+void Reads::log_hop(wire::Event event, const Batch& batch, const char* side, NodeId peer,
                     Effects& out) const {
   if (options_.log_level > Level::debug) {
     return;
@@ -142,7 +143,7 @@ void Reads::on(NodeId from, const ReadGrant& granted, Effects& out) {
     return;
   }
   asked->index = granted.index;
-  log_hop("read_grant", *asked, "from", from, out);
+  log_hop(wire::Event::read_grant, *asked, "from", from, out);
   granted_.push_back(std::move(*asked));
   asked_.erase(asked);
 }

@@ -18,6 +18,7 @@
 #include "common/kv/replica.h"
 #include "common/store/state_machine.h"
 #include "common/store/views/paced_reader.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/replica/replica_options.h"
@@ -80,7 +81,7 @@ class Reads {
   Instant due(Instant now) const;
   void begin_query(Instant now);
   void flush(Instant now, Effects& out);
-  void log_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
+  void log_hop(wire::Event event, const Batch& batch, const char* side, NodeId peer,
                Effects& out) const;
   void ask_leader(std::uint64_t number, Effects& out) const;
   void grant(Batch&& batch, Effects& out);

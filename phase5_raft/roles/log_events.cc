@@ -16,9 +16,9 @@ bool is_logged(const ServerView& server, Level level) {
 }
 
 /// Begins an event with its name and the current term.
-wire::LogFields event_in_term(const ServerView& server, const char* name) {
+wire::LogFields event_in_term(const ServerView& server, wire::Event event) {
   wire::LogFields fields;
-  fields.add("event", name).add("term", server.term.value);
+  fields.add(event).add("term", server.term.value);
   return fields;
 }
 
@@ -32,30 +32,31 @@ void log_event(Effects& out, Level level, wire::LogFields fields) {
 
 void log_start(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
-            event_in_term(server, "raft_start")
+            event_in_term(server, wire::Event::raft_start)
                 .add("last", server.log.last().value)
                 .add("commit", server.commit.value)
                 .add("members", server.membership().text()));
 }
 
 void log_follower(const ServerView& server, NodeId leader, std::string_view was, Effects& out) {
-  log_event(out, Level::info,
-            event_in_term(server, "follower").add("leader", leader.value).add("was", was));
+  log_event(
+      out, Level::info,
+      event_in_term(server, wire::Event::follower).add("leader", leader.value).add("was", was));
 }
 
 void log_leader_given_up(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
-            event_in_term(server, "leader_given_up").add("leader", server.leader.value));
+            event_in_term(server, wire::Event::leader_given_up).add("leader", server.leader.value));
 }
 
 void log_pre_candidate(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
-            event_in_term(server, "pre_candidate").add("last", server.log.last().value));
+            event_in_term(server, wire::Event::pre_candidate).add("last", server.log.last().value));
 }
 
 void log_candidate(const ServerView& server, Effects& out) {
   log_event(out, Level::info,
-            event_in_term(server, "candidate")
+            event_in_term(server, wire::Event::candidate)
                 .add("last", server.log.last().value)
                 .add("last_term", server.log.last_term().value));
 }
@@ -68,14 +69,17 @@ void log_vote(const ServerView& server, NodeId candidate, const RequestVote& req
     return;
   }
   wire::LogFields fields;
-  fields.add("event", granted ? "vote" : request.pre ? "pre_vote_refused" : "vote_refused");
+  fields.add(granted       ? wire::Event::vote
+             : request.pre ? wire::Event::pre_vote_refused
+                           : wire::Event::vote_refused);
   fields.add("term", request.term.value).add("for", candidate.value);
   if (!granted) {
     const bool has_voted = server.voted_for.value != 0 && server.voted_for != candidate;
-    const char* const why = request.term < server.term + (request.pre ? 1 : 0) ? "old_term"
-                            : !request.pre && has_voted                        ? "has_voted"
-                            : !request.pre && server.leader.value != 0         ? "has_leader"
-                                                                               : "old_log";
+    const char* const why = request.term < server.term + (request.pre ? 1 : 0)
+                                ? wire::words::old_term
+                            : !request.pre && has_voted                ? wire::words::has_voted
+                            : !request.pre && server.leader.value != 0 ? wire::words::has_leader
+                                                                       : wire::words::old_log;
     fields.add("own_term", server.term.value).add("why", why);
   }
   log_event(out, Level::debug, std::move(fields));
@@ -83,7 +87,7 @@ void log_vote(const ServerView& server, NodeId candidate, const RequestVote& req
 
 void log_leader(const ServerView& server, std::size_t votes, Effects& out) {
   log_event(out, Level::info,
-            event_in_term(server, "leader")
+            event_in_term(server, wire::Event::leader)
                 .add("votes", votes)
                 .add("of", server.membership().voters.size())
                 .add("last", server.log.last().value + 1)
@@ -93,7 +97,7 @@ void log_leader(const ServerView& server, std::size_t votes, Effects& out) {
 
 void log_step_down(const ServerView& server, const char* why, Effects& out) {
   log_event(out, Level::warn,
-            event_in_term(server, "step_down")
+            event_in_term(server, wire::Event::step_down)
                 .add("why", why)
                 .add("last", server.log.last().value)
                 .add("commit", server.commit.value));
@@ -104,18 +108,19 @@ void log_step_down(const ServerView& server, const char* why, Effects& out) {
 void log_refusal(const ServerView& server, NodeId leader, const AppendEntries& append,
                  Effects& out) {
   if (is_logged(server, Level::debug)) {
-    log_event(out, Level::debug,
-              event_in_term(server, "append_refused")
-                  .add("for", leader.value)
-                  .add("previous", append.previous.value)
-                  .add("why", append.term < server.term ? "old_term" : "mismatch"));
+    log_event(
+        out, Level::debug,
+        event_in_term(server, wire::Event::append_refused)
+            .add("for", leader.value)
+            .add("previous", append.previous.value)
+            .add("why", append.term < server.term ? wire::words::old_term : wire::words::mismatch));
   }
 }
 
 void log_truncation(const ServerView& server, Index kept, Effects& out) {
   if (is_logged(server, Level::debug)) {
     log_event(out, Level::debug,
-              event_in_term(server, "truncate")
+              event_in_term(server, wire::Event::truncate)
                   .add("from", server.leader.value)
                   .add("first", kept.value + 1)
                   .add("last", server.log.last().value));
@@ -125,21 +130,20 @@ void log_truncation(const ServerView& server, Index kept, Effects& out) {
 void log_append(const ServerView& server, Effects& out) {
   if (is_logged(server, Level::debug)) {
     log_event(out, Level::debug,
-              event_in_term(server, "append")
+              event_in_term(server, wire::Event::append)
                   .add("from", server.leader.value)
                   .add("last", server.log.last().value));
   }
 }
 
-void log_bad_message(const ServerView& server, const char* name, Effects& out) {
-  log_event(out, Level::error,
-            wire::LogFields{}.add("event", name).add("from", server.leader.value));
+void log_bad_message(const ServerView& server, wire::Event event, Effects& out) {
+  log_event(out, Level::error, wire::LogFields{}.add(event).add("from", server.leader.value));
 }
 
 void log_contradiction(const ServerView& server, NodeId leader, Effects& out) {
   log_event(out, Level::error,
             wire::LogFields{}
-                .add("event", contradicted_event)
+                .add(wire::Event::contradicted)
                 .add("from", leader.value)
                 .add("index", server.commit.value)
                 .add("why", why_contradicted));
@@ -149,9 +153,10 @@ void log_contradiction(const ServerView& server, NodeId leader, Effects& out) {
 
 void log_match(const ServerView& server, NodeId from, Index before, Index match, Effects& out) {
   if (match > before && is_logged(server, Level::debug)) {
-    log_event(
-        out, Level::debug,
-        event_in_term(server, "acknowledged").add("index", match.value).add("from", from.value));
+    log_event(out, Level::debug,
+              event_in_term(server, wire::Event::acknowledged)
+                  .add("index", match.value)
+                  .add("from", from.value));
   }
 }
 
@@ -167,7 +172,7 @@ void log_commit(const ServerView& server, Instant now, Duration took, const Foll
   });
   const NodeId from = last == followers.end() ? server.self : last->id;
   log_event(out, level,
-            event_in_term(server, "commit")
+            event_in_term(server, wire::Event::commit)
                 .add("index", server.commit.value)
                 .add("from", from.value)
                 .add("us", took.count()));
@@ -175,7 +180,7 @@ void log_commit(const ServerView& server, Instant now, Duration took, const Foll
 
 void log_membership(const ServerView& server, const Membership& next, Effects& out) {
   log_event(out, Level::info,
-            event_in_term(server, "membership")
+            event_in_term(server, wire::Event::membership)
                 .add("index", server.log.last().value + 1)
                 .add("members", next.text()));
 }

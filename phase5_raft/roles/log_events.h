@@ -10,6 +10,7 @@
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/leader/followers.h"
 #include "phase5_raft/roles/server_view.h"
 
@@ -36,7 +37,7 @@ void log_refusal(const ServerView& server, NodeId leader, const AppendEntries& a
 void log_truncation(const ServerView& server, Index kept, Effects& out);
 void log_append(const ServerView& server, Effects& out);
 /// The leader has sent entries or a chunk that can't be decoded.
-void log_bad_message(const ServerView& server, const char* name, Effects& out);
+void log_bad_message(const ServerView& server, wire::Event event, Effects& out);
 void log_contradiction(const ServerView& server, NodeId leader, Effects& out);
 
 // The leader's log:

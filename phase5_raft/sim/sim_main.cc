@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "common/sim/program/simulator_program.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/sim/sim_protocol.h"
 
 using namespace kv;
@@ -13,12 +14,12 @@ std::vector<sim::RareBranch> rare_branches() {
   return {
       {"requests_max", "too many requests wait;"},
       {"commit_lag_bytes_max", "too much is not committed"},
-      {"image_taken", "event=image_taken;"},
-      {"image_given_up", "event=image_given_up;"},
-      {"step_down", "event=step_down;"},
-      {"leader_given_up", "event=leader_given_up;"},
-      {"transfer", "event=transfer;"},
-      {"transfer_aborted", "event=transfer_aborted;"},
+      sim::branch_of(wire::Event::image_taken),
+      sim::branch_of(wire::Event::image_given_up),
+      sim::branch_of(wire::Event::step_down),
+      sim::branch_of(wire::Event::leader_given_up),
+      sim::branch_of(wire::Event::transfer),
+      sim::branch_of(wire::Event::transfer_aborted),
       {"resigned", "resign is done;"},
       {"too_few_stay", "too few voters stay"},
   };

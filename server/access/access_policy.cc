@@ -86,7 +86,7 @@ bool AccessPolicy::check_certificate() {
   if (stage != Stage::far && is_due) {
     remind_at_ = host::run_now() + certificate_reminder_interval;
     lock.unlock();
-    report(stage == Stage::passed ? Level::error : Level::warn, "certificate_end",
+    report(stage == Stage::passed ? Level::error : Level::warn, wire::Event::certificate_end,
            end->text(now) + ": renew it, and reload the server (SIGHUP)");
   }
   return true;
@@ -100,12 +100,13 @@ void AccessPolicy::report_certificate_trouble() {
   const bool is_new_doubt = std::exchange(reported_doubt_, doubt) != doubt && doubt;
   lock.unlock();
   if (has_changed && !unusable) {
-    report(Level::info, "certificate_usable", "the certificate is usable now");
+    report(Level::info, wire::Event::certificate_usable, "the certificate is usable now");
   } else if (has_changed) {
-    report(Level::error, "certificate_unusable", "new TLS connections fail: " + *unusable);
+    report(Level::error, wire::Event::certificate_unusable,
+           "new TLS connections fail: " + *unusable);
   }
   if (is_new_doubt) {
-    report(Level::warn, "certificate_doubt", *doubt);
+    report(Level::warn, wire::Event::certificate_doubt, *doubt);
   }
 }
 
@@ -118,13 +119,13 @@ Result<> AccessPolicy::reload() {
   Result<> reloaded = credentials_->reload();
   reload_failed_ = !reloaded;
   if (reloaded) {
-    host::LogWriter{log_}.write(Level::info, "event=reloaded");
+    host::LogWriter{log_}.write(Level::info, wire::event_field(wire::Event::reloaded));
     for (const std::string& name : credentials_->dropped_names()) {
-      report(Level::warn, "certificate_name_dropped",
+      report(Level::warn, wire::Event::certificate_name_dropped,
              "the new certificate lacks the name " + name + ": clients that dial it fail");
     }
   } else {
-    report(Level::error, "reload_failed",
+    report(Level::error, wire::Event::reload_failed,
            "nothing was reloaded, and the old values stay: " + reloaded.error().message);
   }
   {
@@ -153,8 +154,8 @@ host::Metric AccessPolicy::reload_metric() const {
           .value = reload_failed_ ? 1.0 : 0.0};
 }
 
-void AccessPolicy::report(Level level, std::string_view event, const std::string& why) const {
-  host::LogWriter{log_}.write(level, wire::LogFields{}.add("event", event).add("why", why).text());
+void AccessPolicy::report(Level level, wire::Event event, const std::string& why) const {
+  host::LogWriter{log_}.write(level, wire::LogFields{}.add(event).add("why", why).text());
   if (options_.on_warning) {
     options_.on_warning(why);
   }

@@ -18,6 +18,7 @@
 #include "common/os/log.h"
 #include "common/os/metric.h"
 #include "common/os/sockets/credentials.h"
+#include "common/wire/log_events.h"
 #include "server/protocol.h"
 
 namespace kv::server {
@@ -69,7 +70,7 @@ class AccessPolicy {
  private:
   Result<> open_tls();
   void report_certificate_trouble();
-  void report(Level level, std::string_view event, const std::string& why) const;
+  void report(Level level, wire::Event event, const std::string& why) const;
 
   const Options options_;
   host::Log& log_;

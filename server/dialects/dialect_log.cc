@@ -23,7 +23,7 @@ void DialectLog::log_write(Verb verb, std::string_view key) {
   span_ = span_ != 0 ? span_ : ++spans;
   const bool is_for_all = --keys_left_ == 0;
   wire::LogFields line;
-  line.add("event", "dialect_write").add("span", span_);
+  line.add(wire::Event::dialect_write).add("span", span_);
   line.add("verb", name_of(is_for_all ? Verb::update : verb));
   if (!is_for_all && !key.empty()) {
     line.add("key", key.substr(0, key_bytes_max));
@@ -34,7 +34,7 @@ void DialectLog::log_write(Verb verb, std::string_view key) {
 
 void DialectLog::end_span() {
   wire::LogFields line;
-  line.add("event", "dialect_done").add("span", std::exchange(span_, 0));
+  line.add(wire::Event::dialect_done).add("span", std::exchange(span_, 0));
   if (std::exchange(is_unknown_, false)) {
     line.add("result", name_of(Status::unknown));
   }

@@ -45,7 +45,7 @@ void ClockWatch::hear(NodeId node, const ClockReport& report) {
   }
   notice_(Level::warn,
           wire::LogFields{}
-              .add("event", "clock_skew")
+              .add(wire::Event::clock_skew)
               .add("ahead_us", ahead.count())
               .add("why", "this machine's clock differs from the other replicas': check its NTP")
               .text());

@@ -397,7 +397,7 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
 
 std::string log_fields_of(const Advice& advice) {
   wire::LogFields fields;
-  fields.add("event", "advice").add("why", advice.text);
+  fields.add(wire::Event::advice).add("why", advice.text);
   fields.add("about", advice.subject.substr(0, advice.subject.find(' ')));
   if (advice.kind.empty()) {
     fields.add("over", "yes");

@@ -184,7 +184,7 @@ void ReplicaParts::begin_stop() {
         *replica, flags.server.node, [this](NodeId peer) { return transport->connected(peer); },
         std::min(resign_timeout, flags.drain_timeout));
     if (!handed) {
-      log_event(LogFields{}.add("event", "no_successor").add("why", handed.error().message));
+      log_event(LogFields{}.add(wire::Event::no_successor).add("why", handed.error().message));
     }
   }
   stop_deadline = host::run_now() + flags.drain_timeout;
@@ -289,12 +289,12 @@ Result<> ReplicaParts::start() {
 
 void ReplicaParts::on_started() {
   may_lead = program.members_change && program.quorum == Quorum::majority;
-  log_event(LogFields{}.add("event", "ready").add("at", shared.ready_line()));
+  log_event(LogFields{}.add(wire::Event::ready).add("at", shared.ready_line()));
 }
 
 void ReplicaParts::on_start_failed(const Error& error) {
   access.write(Level::error,
-               LogFields{}.add("event", "not_started").add("why", error.message).text());
+               LogFields{}.add(wire::Event::not_started).add("why", error.message).text());
 }
 
 void ReplicaParts::make_watch() {
@@ -353,7 +353,7 @@ void ReplicaParts::on_members(const MemberList& members) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
     if (const std::error_code error = disk.remove(path)) {
       const std::string why = "cannot remove " + path + ": " + error.message();
-      access.write(Level::warn, LogFields{}.add("event", "advice").add("why", why).text());
+      access.write(Level::warn, LogFields{}.add(wire::Event::advice).add("why", why).text());
     }
   }
 }
@@ -424,7 +424,7 @@ RpcPeerTransport::Options ReplicaParts::transport_options(std::uint64_t seed) {
 void ReplicaParts::on_listed(const Handshake& own, const DisksOfCluster& list) {
   if (founded_by_flags && guard.on_listed(own, list)) {
     access.write(Level::error,
-                 LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
+                 LogFields{}.add(wire::Event::second_cluster).add("why", guard.why()).text());
     // The replica must now refuse clients. But the host updates `serving` only at the end of an
     // iteration of its loop. So submit a read, which makes the loop run once before the next
     // client's request.
@@ -440,7 +440,7 @@ Result<> ReplicaParts::open_replica() {
     chance = Random{chance.next()};  // nodes with the same --seed still get different numbers
   }
   log_event(LogFields{}
-                .add("event", "started")
+                .add(wire::Event::started)
                 .add("version", host::version())
                 .add("nodes", founders.size())
                 .add("cluster", flags.cluster)

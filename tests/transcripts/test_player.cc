@@ -87,7 +87,7 @@ class NarratedCluster : public ReplicaCluster {
       wire::LogFields fields;
       Bytes op;
       wire::append_origin(op, origins_.at(answer.request.value - 1));
-      fields.add("event", "answer").add("op", op).add("result", name_of(answer.reply.status));
+      fields.add(wire::Event::answer).add("op", op).add("result", name_of(answer.reply.status));
       for (const auto& [key, value] :
            {std::pair{"value", answer.reply.value}, std::pair{"why", answer.reply.why}}) {
         if (!value.empty()) {

@@ -148,7 +148,7 @@ void Cluster::add_seat() {
 
 void Cluster::start() {
   wire::LogFields started;
-  started.add("event", "cluster_started")
+  started.add(wire::Event::cluster_started)
       .add("replicas", size())
       .add("base_port", plan().base_port)
       .add("links", proxy_ ? "proxy" : "direct")
@@ -223,7 +223,7 @@ void Cluster::on_ready(NodeId node) {
 void Cluster::log_ready(NodeId node) {
   Seat& here = seat_of(node);
   wire::LogFields fields;
-  fields.add("event", "replica_ready").add("on", node.value).add("pid", here.process->pid());
+  fields.add(wire::Event::replica_ready).add("on", node.value).add("pid", here.process->pid());
   if (std::exchange(here.is_new, false)) {
     fields.add("disk", "new");
   } else if (here.has_lost_disk) {
@@ -235,7 +235,7 @@ void Cluster::log_ready(NodeId node) {
 void Cluster::log_end(NodeId node, const ReplicaProcess::End& end) {
   const Seat& here = seat_of(node);
   wire::LogFields fields;
-  fields.add("event", "replica_ended")
+  fields.add(wire::Event::replica_ended)
       .add("on", node.value)
       .add("how", end.how)
       .add("asked", end.was_asked ? "yes" : "no");
@@ -256,7 +256,7 @@ void Cluster::on_roll_called(const std::vector<NodeId>& silent) {
   const std::vector<std::uint32_t> numbers = transformed(silent, &NodeId::value);
   log_event(
       silent.empty() ? Level::info : Level::warn,
-      wire::LogFields{}.add("event", "cluster_ready").add("silent", joined(numbers, ",")).text());
+      wire::LogFields{}.add(wire::Event::cluster_ready).add("silent", joined(numbers, ",")).text());
   events_.ready(silent);
 }
 
@@ -314,13 +314,13 @@ void Cluster::fail(Failure failure) {
     started_ = true;
     start_timeout_.disarm();
     log_event(Level::error,
-              wire::LogFields{}.add("event", "start_failed").add("why", failure.why).text());
+              wire::LogFields{}.add(wire::Event::start_failed).add("why", failure.why).text());
     events_.failed(std::move(failure));
   }
 }
 
 void Cluster::stop(std::function<void()> stopped) {
-  log_event(Level::info, "event=cluster_stopping");
+  log_event(Level::info, wire::event_field(wire::Event::cluster_stopping));
   stopping_ = true;
   started_ = true;
   start_timeout_.disarm();
@@ -351,7 +351,7 @@ void Cluster::check_stopped() {
   });
   if (all && stopped_) {
     stop_timeout_.disarm();
-    log_event(Level::info, "event=cluster_stopped");
+    log_event(Level::info, wire::event_field(wire::Event::cluster_stopped));
     std::exchange(stopped_, {})();
   }
 }

@@ -14,6 +14,7 @@
 
 #include "common/core/check.h"
 #include "common/core/transformed.h"
+#include "common/wire/log_events.h"
 
 namespace kv::cluster {
 namespace {
@@ -257,9 +258,9 @@ void ReplicaProcess::on_exit() {
   End end{.was_ready = was_ready_, .was_asked = was_asked_, .last_words = last_words()};
   if (WIFEXITED(status)) {
     end.exit_status = WEXITSTATUS(status);
-    end.how = "exit status " + std::to_string(end.exit_status);
+    end.how = wire::words::by_exit(end.exit_status);
   } else {
-    end.how = "signal " + std::to_string(WTERMSIG(status));
+    end.how = wire::words::by_signal(WTERMSIG(status));
   }
   if (was_ready_ &&
       (end.exit_status == 0 || (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL))) {

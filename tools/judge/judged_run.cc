@@ -136,7 +136,7 @@ Record JudgedRun::play() {
   record_.began = last_tick_ = host::run_now();
   record_.began_at = host::wall_now();
   programs_.log_event(Level::info, wire::LogFields{}
-                                       .add("event", "cluster_started")
+                                       .add(wire::Event::cluster_started)
                                        .add("replicas", programs_.size())
                                        .add("engine", "maelstrom")
                                        .add("seed", options_.seed)
@@ -149,7 +149,7 @@ Record JudgedRun::play() {
     loop_.run();
   }
   programs_.log_event(Level::info, wire::LogFields{}
-                                       .add("event", "cluster_stopped")
+                                       .add(wire::Event::cluster_stopped)
                                        .add("messages_sent", peer_messages_)
                                        .add("bytes_sent", peer_bytes_)
                                        .text());

@@ -31,7 +31,7 @@ std::int64_t seconds_of(Duration duration) {
 
 /// Turns "signal 11" into "signal 11 (Segmentation fault)".
 std::string with_signal_name(const std::string& how) {
-  const auto signal = how.starts_with("signal ")
+  const auto signal = how.starts_with(wire::words::signal_prefix)
                           ? wire::integer_of<int>(std::string_view{how}.substr(how.find(' ') + 1))
                           : std::nullopt;
   return signal ? fmt::format("{} ({})", how, ::strsignal(*signal)) : how;
@@ -143,7 +143,7 @@ Result<> Programs::launch(Node& node) {
 void Programs::on_ready(Node& node) {
   node.is_ready = true;
   log_event(Level::info,
-            wire::LogFields{}.add("event", "replica_ready").add("on", node.id.value).text());
+            wire::LogFields{}.add(wire::Event::replica_ready).add("on", node.id.value).text());
   if (const Done done = std::exchange(node.when_ready, {})) {
     done({});
   }
@@ -159,7 +159,7 @@ void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
   node.input.reset();
   log_event(end.was_asked ? Level::info : Level::error,
             wire::LogFields{}
-                .add("event", "replica_ended")
+                .add(wire::Event::replica_ended)
                 .add("on", node.id.value)
                 .add("how", end.how)
                 .add("asked", end.was_asked ? "yes" : "no")

@@ -123,7 +123,7 @@ std::string step_fields(const LoggedMessage& message, const std::string& label, 
   } else {
     fields.add("node", node.value);
   }
-  fields.add("event", is_arrival ? "receive" : "send").add("msg", message.number);
+  fields.add(is_arrival ? wire::Event::receive : wire::Event::send).add("msg", message.number);
   if (is_arrival) {
     return fields.add("label", "arrives late: " + label).text();
   }
@@ -174,7 +174,7 @@ std::string doubt_line(const Verdict& verdict) {
   std::string_view why = verdict.sentence;
   why.remove_prefix(why.starts_with(cannot_tell_words) ? cannot_tell_words.size() : 0);
   return fmt::format("{} warn process=cluster {}\n", host::TimeStamp{}.of(host::wall_now()),
-                     wire::LogFields{}.add("event", "cannot_tell").add("why", why).text());
+                     wire::LogFields{}.add(wire::Event::cannot_tell).add("why", why).text());
 }
 
 logs::ReportSubject subject_of(const Record& record, const Verdict& verdict,
@@ -213,7 +213,7 @@ std::string proof_steps_text(const Record& record, const Verdict& verdict) {
   for (auto fault = first; fault != record.faults.end() && fault->at <= end; ++fault) {
     steps.emplace(fault->at, wire::LogFields{}
                                  .add("process", "cluster")
-                                 .add("event", "fault_begins")
+                                 .add(wire::Event::fault_begins)
                                  .add("label", fault->words)
                                  .text());
   }

@@ -160,10 +160,10 @@ std::string endless_election(const LessonRun& run) {
   std::map<std::string, std::size_t> candidates;  // by term
   for (const logs::TimedLine& line : run.lines) {
     const std::string_view fields = logs::fields_of(line.text);
-    const auto event = logs::find_field(fields, "event");
-    if (event == "leader") {
+    const logs::Event event = logs::head_of(fields).id;
+    if (event == logs::Event::leader) {
       candidates.clear();
-    } else if (event == "candidate") {
+    } else if (event == logs::Event::candidate) {
       ++candidates[std::string{logs::find_field(fields, "term").value_or("")}];
     }
   }

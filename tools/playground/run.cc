@@ -8,6 +8,7 @@
 
 #include "common/replica/loop/traffic.h"
 #include "common/sim/scenario/scenario_text.h"
+#include "common/wire/log_events.h"
 
 namespace kv::playground {
 namespace {
@@ -176,8 +177,10 @@ void Run::report(const wire::JsonObject& event) {
 }
 
 void Run::line(Instant at, NodeId node, Level level, std::string_view fields) {
-  if (fields.starts_with("event=send") || fields.starts_with("event=receive") ||
-      fields.starts_with("event=sync") || (node.value == 0 && level == Level::debug)) {
+  if (fields.starts_with(wire::event_field(wire::Event::send)) ||
+      fields.starts_with(wire::event_field(wire::Event::receive)) ||
+      fields.starts_with(wire::event_field(wire::Event::sync)) ||
+      (node.value == 0 && level == Level::debug)) {
     return;  // departs(), writes(), cuts() and asks() report more
   }
   report(event_at(at, "line")("node", node.value)("text", fields));

@@ -94,7 +94,7 @@ int run_console(const ClientProgram& program, const ClientFlags& flags, EventSin
   if (!opened) {
     const std::string& why = opened.error().message;
     events.event(Level::error,
-                 wire::LogFields{}.add("event", "start_failed").add("why", why).text());
+                 wire::LogFields{}.add(wire::Event::start_failed).add("why", why).text());
     return fail(program, why);
   }
   Transport& transport = **opened;

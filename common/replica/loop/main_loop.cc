@@ -23,7 +23,7 @@ Members* changeable_members_of(Replica& replica) {
 void log_dropped(LoopEnvironment& environment, std::uint64_t messages, const char* why) {
   if (messages > 0) {
     environment.log_event(Level::warn, wire::LogFields{}
-                                           .add("event", "dropped_messages")
+                                           .add(wire::Event::dropped_messages)
                                            .add("count", messages)
                                            .add("why", why)
                                            .text());
@@ -237,7 +237,7 @@ void MainLoop::serve_requests() {
     }
     if (std::exchange(is_first, false)) {
       // Log only the first request, which has waited longest.
-      log_if_slow("slow_queue", request.submitted);
+      log_if_slow(wire::Event::slow_queue, request.submitted);
     }
     deliver_request(request, stamp);
   };
@@ -409,7 +409,7 @@ void MainLoop::release_durable() {
   }
   const std::uint64_t durable = journal_.durable_records();
   if (withheld_.front().records <= durable) {
-    log_if_slow("slow_disk", withheld_.front().since);
+    log_if_slow(wire::Event::slow_disk, withheld_.front().since);
   }
   for (; !withheld_.empty() && withheld_.front().records <= durable; withheld_.pop_front()) {
     send_messages(withheld_.front().sends);
@@ -445,11 +445,11 @@ void MainLoop::send_messages(std::vector<Send>& sends) {
 }
 
 /// Logs a long wait. `quintet trace` uses these lines to explain slow operations.
-void MainLoop::log_if_slow(std::string_view event, Instant since) {
+void MainLoop::log_if_slow(wire::Event event, Instant since) {
   const Duration took = environment_.now() - since;
   if (took >= slow_wait_min) {
     environment_.log_event(Level::info,
-                           wire::LogFields{}.add("event", event).add("us", took.count()).text());
+                           wire::LogFields{}.add(event).add("us", took.count()).text());
   }
 }
 

@@ -44,6 +44,7 @@
 #include "common/replica/members/members.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_writer.h"
+#include "common/wire/log_events.h"
 
 namespace kv::host {
 
@@ -191,7 +192,7 @@ class MainLoop {
   void apply_effects();
   void send_messages(std::vector<Send>& sends);
   void release_answers(std::vector<ChangeBatch>& changes, const std::vector<Answer>& answers);
-  void log_if_slow(std::string_view event, Instant since);
+  void log_if_slow(wire::Event event, Instant since);
   /// The Replica gets no input while the journal's queue is full, or while a role waits to restart.
   /// While answers of this size wait for a sync, the Replica gets no input, so it reads no more.
   static constexpr std::size_t withheld_answer_bytes_max = std::size_t{16} * 1024 * 1024;

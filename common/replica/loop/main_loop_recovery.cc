@@ -55,7 +55,7 @@ void MainLoop::forget_spare_copy(const std::string& why) {
   environment_.log_event(
       Level::error,
       wire::LogFields{}
-          .add("event", "spare_copy_damaged")
+          .add(wire::Event::spare_copy_damaged)
           .add("why", why + ". The damaged files were only a spare copy, so the replica "
                             "starts without them. Check the disk")
           .text());
@@ -71,7 +71,7 @@ void MainLoop::forget_spare_copy(const std::string& why) {
 Result<std::uint64_t> MainLoop::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
   return snapshot_files().restore(on_chunk, [this](const std::string& why) {
     environment_.log_event(
-        Level::error, wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
+        Level::error, wire::LogFields{}.add(wire::Event::snapshot_damaged).add("why", why).text());
     environment_.on_snapshot(SnapshotEvent::damaged);
   });
 }
@@ -83,7 +83,7 @@ void MainLoop::kill_role(const std::string& role, bool by_chance) {
   }
   roles_->kill_role(role);
   wire::LogFields fields;
-  fields.add("event", "role_died").add("role", role);
+  fields.add(wire::Event::role_died).add("role", role);
   environment_.log_event(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
 }
 
@@ -132,7 +132,7 @@ void MainLoop::restart_role(const std::string& role) {
   roles_->start_role(role, now_, effects_);
   environment_.on_call();
   environment_.log_event(Level::warn, wire::LogFields{}
-                                          .add("event", "role_born")
+                                          .add(wire::Event::role_born)
                                           .add("role", role)
                                           .add("snapshot_record", *from)
                                           .add("records", journal_.next_record() - *from)

@@ -77,7 +77,7 @@ void SnapshotTaker::defer(Instant now) {
   if (late) {
     environment_.log_event(Level::warn,
                            wire::LogFields{}
-                               .add("event", "snapshot_late")
+                               .add(wire::Event::snapshot_late)
                                .add("bytes", growth().disk_bytes)
                                .add("why",
                                     "a snapshot is due, but the protocol can't begin it yet, so "
@@ -112,7 +112,7 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
   const bool is_usual = refusals_ == 1 && !options_.is_due;
   environment_.log_event(failed_ && !is_usual ? Level::error : Level::info,
                          wire::LogFields{}
-                             .add("event", failed_ ? "no_snapshot" : "snapshot")
+                             .add(failed_ ? wire::Event::no_snapshot : wire::Event::snapshot)
                              .add("record", record_)
                              .add("why", failed_ ? outcome.error().message : "done")
                              .text());
@@ -127,22 +127,22 @@ void SnapshotTaker::drop() {
 void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
   stage_ = Stage::idle;
   is_in_doubt_ = writer_.files().is_in_doubt();
-  const auto log_why = [this](Level level, const char* event, std::string_view why) {
-    environment_.log_event(level, wire::LogFields{}.add("event", event).add("why", why).text());
+  const auto log_why = [this](Level level, wire::Event event, std::string_view why) {
+    environment_.log_event(level, wire::LogFields{}.add(event).add("why", why).text());
   };
   if (!outcome) {
     drops_from_ = now + double_pause(drop_pause_);
-    return log_why(Level::error, "snapshot_kept", outcome.error().message);
+    return log_why(Level::error, wire::Event::snapshot_kept, outcome.error().message);
   }
   drop_pause_ = {};
   if (is_in_doubt_) {
     return log_why(
-        Level::warn, "snapshot_dropped",
+        Level::warn, wire::Event::snapshot_dropped,
         "a snapshot was damaged or unreadable, so it was dropped. The remaining files hold "
         "all its data, but check the disk");
   }
   log_why(
-      Level::info, "spare_copy_dropped",
+      Level::info, wire::Event::spare_copy_dropped,
       "disk space is short, so the older snapshot and journal were removed; the newest snapshot "
       "is intact");
 }

@@ -56,13 +56,13 @@ MessageLabel label_of(const Replica* replica, ByteView message) {
 
 std::string send_line(const Replica* replica, std::uint64_t msg, const Send& send) {
   return message_line(
-      wire::LogFields{}.add("event", "send").add("msg", msg).add("to", send.to.value), replica,
+      wire::LogFields{}.add(wire::Event::send).add("msg", msg).add("to", send.to.value), replica,
       send.message);
 }
 
 std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from, ByteView message) {
   return message_line(
-      wire::LogFields{}.add("event", "receive").add("msg", msg).add("from", from.value), replica,
+      wire::LogFields{}.add(wire::Event::receive).add("msg", msg).add("from", from.value), replica,
       message);
 }
 

@@ -1,13 +1,11 @@
-// The log event and the reason for a replica whose committed entries a peer contradicts. Paxos and
-// Raft rule that out, unless a disk has lost writes that it acknowledged. The replica then halts
-// until its restart.
+// The reason that a replica gives if a peer contradicts its committed entries. Paxos and Raft rule
+// that out, unless a disk has lost writes that it acknowledged. The replica then halts until its
+// restart.
 #pragma once
 
 #include <string_view>
 
 namespace kv {
-
-inline constexpr std::string_view contradicted_event = "contradicted";
 
 inline constexpr std::string_view why_contradicted =
     "this replica has stopped serving, because a peer contradicts what it has committed. Probably "

@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/quorum.h"
 #include "common/core/transformed.h"
+#include "common/wire/log_events.h"
 
 namespace kv {
 namespace {
@@ -28,8 +29,8 @@ constexpr std::string_view removed =
 constexpr std::string_view waits =
     "this replica is not a member yet, and waits until it is added with quintet ctl add";
 
-std::string log_line(std::string_view event, NodeId by, std::string_view why) {
-  std::string line = "event=" + std::string{event};
+std::string log_line(wire::Event event, NodeId by, std::string_view why) {
+  std::string line{wire::event_field(event)};
   if (by.value != 0) {
     line += " by=" + std::to_string(by.value);
   }
@@ -125,7 +126,7 @@ void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster&
   ask_at_ = now;
   founds_at_ = now + options_.listen;
   if (state_ == DiskMemberState::waiting) {
-    output.log_event(Level::info, log_line("waits", {}, waits));
+    output.log_event(Level::info, log_line(wire::Event::waits, {}, waits));
   }
 }
 
@@ -440,7 +441,7 @@ void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput
   ask_at_ = ask_at_ == never ? Instant{} : ask_at_;
   record_own(output);
   if (left) {
-    output.log_event(Level::warn, log_line("removed", by, why));
+    output.log_event(Level::warn, log_line(wire::Event::removed, by, why));
   } else {
     log_refusal(why, by, output);
   }
@@ -448,7 +449,7 @@ void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput
 
 void DiskIdentity::log_refusal(std::string_view why, NodeId by, IdentityOutput& output) {
   if (!std::exchange(refusal_logged_, true)) {
-    output.log_event(Level::error, log_line("refused", by, why));
+    output.log_event(Level::error, log_line(wire::Event::refused, by, why));
   }
 }
 

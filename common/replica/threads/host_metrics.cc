@@ -99,7 +99,7 @@ void HostMetrics::log_stop() {
   }
   log_event(
       Level::info,
-      wire::LogFields{}.add("event", "stopped").add("records", journal_->next_record()).text());
+      wire::LogFields{}.add(wire::Event::stopped).add("records", journal_->next_record()).text());
   writer_.flush();
 }
 
@@ -229,7 +229,7 @@ void HostMetrics::count_syncs() {
   if (writer_.wants(Level::debug)) {
     log_event(
         Level::debug,
-        wire::LogFields{}.add("event", "sync").add("records", durable - durable_seen_).text());
+        wire::LogFields{}.add(wire::Event::sync).add("records", durable - durable_seen_).text());
   }
   durable_seen_ = durable;
   syncs_seen_ = syncs;

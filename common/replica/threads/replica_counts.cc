@@ -21,7 +21,7 @@ std::uint64_t ReplicaCounts::activity() const {
 std::string totals_line(const ReplicaCounts& counts, std::uint64_t syncs) {
   using OfPeer = ReplicaCounts::Peer;
   wire::LogFields line;
-  line.add("event", "totals").add("requests", counts.requests.read());
+  line.add(wire::Event::totals).add("requests", counts.requests.read());
   line.add("answers", counts.answered());
   for (std::size_t i = 0; i < ReplicaCounts::statuses; ++i) {
     if (const std::uint64_t count = counts.answers[i].read(); count > 0) {

@@ -167,7 +167,7 @@ Result<> ReplicaHost::TurnRunner::recover(Disk& disk) {
     return recovery.error();
   }
   log_event(Level::info, wire::LogFields{}
-                             .add("event", "recovered")
+                             .add(wire::Event::recovered)
                              .add("snapshot_record", recovery->snapshot_record)
                              .add("records", recovery->records)
                              .text());
@@ -175,7 +175,7 @@ Result<> ReplicaHost::TurnRunner::recover(Disk& disk) {
     log_event(
         Level::warn,
         wire::LogFields{}
-            .add("event", "no_sync")
+            .add(wire::Event::no_sync)
             .add("why",
                  "with `--sync never`, acknowledged writes can be lost if the machine crashes")
             .text());

@@ -127,7 +127,7 @@ void Connections::boot_strangers() {
     }
     world_.log_event({0}, Level::warn,
                      wire::LogFields{}
-                         .add("event", "stranger")
+                         .add(wire::Event::stranger)
                          .add("on", stranger.node.value)
                          .add("at", stranger.address)
                          .text());
@@ -284,7 +284,7 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
     if (!caller.is_stranger) {
       world_.log_event(caller.node, Level::debug,
                        wire::LogFields{}
-                           .add("event", "peer_connected")
+                           .add(wire::Event::peer_connected)
                            .add("peer", node.value)
                            .add("at", link.address())
                            .text());
@@ -357,7 +357,7 @@ void Connections::drop_link(Process& caller, NodeId node, Dial& link, const std:
   if (!caller.is_stranger && std::exchange(link.last_failure, why) != why) {
     world_.log_event(caller.node, Level::debug,
                      wire::LogFields{}
-                         .add("event", "peer_unreachable")
+                         .add(wire::Event::peer_unreachable)
                          .add("peer", node.value)
                          .add("at", link.address())
                          .add("why", why)

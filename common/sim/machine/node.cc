@@ -87,8 +87,9 @@ void Node::receive(const Envelope& envelope) {
                          "checksum must reject every damaged message");
     }
     ++world_.counts.flips_caught;
-    return world_.trace(self_, Level::debug,
-                        "event=malformed bytes=" + std::to_string(envelope.frame.size()));
+    return world_.trace(
+        self_, Level::debug,
+        wire::LogFields{}.add(wire::Event::malformed).add("bytes", envelope.frame.size()).text());
   }
   check(whole && stream.empty() && frame.to == self_);
   const auto link_carries = [&] {
@@ -314,7 +315,7 @@ void Node::answer(RequestId id, const Reply& reply, const Service::Done& /*done*
   if (const auto op = process_->ops.extract(id.value)) {
     world_.trace(self_, Level::info,
                  wire::LogFields{}
-                     .add("event", "answer")
+                     .add(wire::Event::answer)
                      .add("op", op.mapped())
                      .add("result", name_of(reply.status))
                      .text());
@@ -384,10 +385,10 @@ void Node::log_event(Level level, std::string_view fields) {
   }
 }
 
-void Node::log_named_event(Level level, std::string_view event, std::string_view key,
+void Node::log_named_event(Level level, wire::Event event, std::string_view key,
                            std::string_view value) {
   wire::LogFields fields;
-  fields.add("event", event);
+  fields.add(event);
   if (!key.empty()) {
     fields.add(key, value);
   }
@@ -426,7 +427,7 @@ void Node::trace_request(RequestId id, const Command& command) {
     }
     world_.trace(self_, Level::info,
                  wire::LogFields{}
-                     .add("event", "request")
+                     .add(wire::Event::request)
                      .add("op", op)
                      .add("verb", name_of(command.verb))
                      .add("key", command.key)

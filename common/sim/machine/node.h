@@ -27,6 +27,7 @@
 #include "common/sim/protocol.h"
 #include "common/sim/scenario/scenario.h"
 #include "common/sim/world.h"
+#include "common/wire/log_events.h"
 
 namespace kv::sim {
 
@@ -192,7 +193,7 @@ class Node final : private host::LoopEnvironment, private storage::DiskDriver {
   void check_member_state(const Send& send);
   void trace_request(RequestId id, const Command& command);
   void schedule(EventKind kind, Duration delay);
-  void log_named_event(Level level, std::string_view event, std::string_view key = {},
+  void log_named_event(Level level, wire::Event event, std::string_view key = {},
                        std::string_view value = {});
 
   Instant now() const override;

@@ -6,6 +6,7 @@
 
 #include "common/sim/machine/node.h"
 #include "common/sim/machine/volumes.h"
+#include "common/wire/logfmt.h"
 
 namespace kv::sim {
 namespace {
@@ -234,7 +235,10 @@ void Node::sync_records() {
     log_writes();
     if (world_.logs()) {
       world_.trace(self_, Level::debug,
-                   "event=sync records=" + std::to_string(journal.durable_records() - before));
+                   wire::LogFields{}
+                       .add(wire::Event::sync)
+                       .add("records", journal.durable_records() - before)
+                       .text());
     }
     dies_at(CrashPoint::after_sync);
   }

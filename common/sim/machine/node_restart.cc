@@ -85,7 +85,7 @@ void Node::restore(const std::vector<Bytes>& chunks) {
   }
   check(!files.finish());
   ledger_.forget();
-  log_named_event(Level::info, "restored");
+  log_named_event(Level::info, wire::Event::restored);
 }
 
 void Node::start() {
@@ -121,7 +121,7 @@ void Node::start() {
   }
   world_.counts.torn_tails += recovery->torn_bytes > 0 ? 1 : 0;
   log_event(Level::info, wire::LogFields{}
-                             .add("event", "start")
+                             .add(wire::Event::start)
                              .add("snapshot", recovery->snapshot_record)
                              .add("records", recovery->records)
                              .add("torn_bytes", recovery->torn_bytes)
@@ -209,7 +209,7 @@ host::MainLoop::Options Node::core_options() {
 }
 
 void Node::refuse(const Error& error) {
-  log_named_event(Level::error, "refused", "why", error.message);
+  log_named_event(Level::error, wire::Event::refused, "why", error.message);
   awaits_disk_ = storage::may_pass(error.code);
   refused_ = !awaits_disk_;
   world_.counts.refused_starts += refused_ ? 1 : 0;
@@ -277,7 +277,7 @@ void Node::crash(const Armed& armed) {
   held_down_by_.push_back(armed.fault);
   if (up()) {
     ++world_.counts.crashes;
-    log_named_event(Level::warn, "crash", "point", name_of(armed.point));
+    log_named_event(Level::warn, wire::Event::crash, "point", name_of(armed.point));
     end_process();
     disk_.crash(random_);
     // The crash comes either from a fault of the scenario, or from the operator who stops the node.
@@ -297,11 +297,11 @@ void Node::crash(const Armed& armed) {
     dependent_write_.reset();
     disk_.wipe();
     ledger_.forget();
-    log_named_event(Level::warn, "disk_wiped");
+    log_named_event(Level::warn, wire::Event::disk_wiped);
   } else if (armed.damage == DiskDamage::older && older_disk_) {
     disk_ = older_disk_->copy();
     ledger_.forget();
-    log_named_event(Level::warn, "disk_older");
+    log_named_event(Level::warn, wire::Event::disk_older);
   }
 }
 
@@ -316,7 +316,7 @@ void Node::rot_disk() {
       scenario_.follows_restore || (spec.snapshot_min > 0 && (was_filled_ || has_volumes(spec)));
   const std::string file = disk_.rot(random_);
   lost_only_copy_ = may_lack_spare && is_only_copy(disk_, data_directory, file);
-  log_named_event(Level::warn, "disk_rot", "file", file);
+  log_named_event(Level::warn, wire::Event::disk_rot, "file", file);
 }
 
 /// Cuts the disk's power and then destroys the process, so that its destructors change nothing on
@@ -338,7 +338,7 @@ void Node::end_process() {
 void Node::resume() {
   check(pauses_ > 0);
   if (--pauses_ == 0 && up()) {
-    log_named_event(Level::warn, "resume");
+    log_named_event(Level::warn, wire::Event::resume);
     plan_run();
     continue_held_jobs();
   }

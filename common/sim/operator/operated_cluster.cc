@@ -220,7 +220,7 @@ void OperatedCluster::check_done(const Change& change) {
 void OperatedCluster::record_excuse(Excuse excuse) {
   excuse_ = excuse;
   world_.log_event({0}, Level::warn,
-                   wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
+                   wire::LogFields{}.add(wire::Event::excused).add("why", name_of(excuse)).text());
 }
 
 /// Chooses the flags for a node's start. The manual prescribes --join for a new directory. By
@@ -374,7 +374,7 @@ void OperatedCluster::request(NodeId at, std::uint64_t number, const Command& co
 
 void OperatedCluster::log_command(std::string_view verb, NodeId on, NodeId at) {
   wire::LogFields fields;
-  fields.add("event", "operator").add("verb", verb).add("on", on.value);
+  fields.add(wire::Event::operator_).add("verb", verb).add("on", on.value);
   if (at.value != 0) {
     fields.add("at", at.value);
   }

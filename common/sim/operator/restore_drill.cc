@@ -457,7 +457,7 @@ void RestoreDrill::log_command(std::string_view verb, NodeId on) {
   world_.marks.insert("operator " + std::string{verb} + ";");
   world_.log_event(
       {0}, Level::info,
-      wire::LogFields{}.add("event", "operator").add("verb", verb).add("on", on.value).text());
+      wire::LogFields{}.add(wire::Event::operator_).add("verb", verb).add("on", on.value).text());
 }
 
 // --- directories and flags -----------------------------------------------------------------------

@@ -93,10 +93,10 @@ std::string fault_text(const Fault& fault) {
   return text;
 }
 
-std::string fault_fields(std::string_view event, const Fault& fault, NodeId on,
+std::string fault_fields(wire::Event event, const Fault& fault, NodeId on,
                          const std::vector<Link>& links) {
   wire::LogFields fields;
-  fields.add("event", event).add("fault", name_of(fault.kind));
+  fields.add(event).add("fault", name_of(fault.kind));
   if (on.value != 0) {
     fields.add("on", on.value);
   }

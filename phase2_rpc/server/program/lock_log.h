@@ -8,6 +8,7 @@
 #include "common/os/log.h"
 #include "common/os/process/this_thread.h"
 #include "common/store/sharded_store.h"
+#include "common/wire/log_events.h"
 
 namespace kv::rpc {
 
@@ -22,8 +23,8 @@ class LockLog {
     if (op.empty()) {
       return;  // it has no request line: the expiry of keys, or a client of Redis or memcached
     }
-    std::string line = "event=lock op=";
-    line.append(op).append(" shard=").append(std::to_string(taken.shard));
+    std::string line{wire::event_field(wire::Event::lock)};
+    line.append(" op=").append(op).append(" shard=").append(std::to_string(taken.shard));
     line.append(" shards=").append(std::to_string(taken.shards));
     line.append(taken.is_ordered ? " ordered=yes" : "");
     line.append(taken.has_waited ? " waited=yes" : "");

@@ -48,7 +48,7 @@ class RpcParts final : public server::Server::Parts {
     serve_server_methods(dispatcher_, [&service] { return service.healthy(); });
     access_.attach(dispatcher_);
     wire::LogFields line;
-    line.add("event", "started").add("version", host::version());
+    line.add(wire::Event::started).add("version", host::version());
     line.add("threads", settings_.server.threads).add("handlers", settings_.handlers);
     access_.write(Level::info,
                   line.add("seed", seed_).add("steps", logs_steps ? "yes" : "no").text());
@@ -84,7 +84,7 @@ class RpcParts final : public server::Server::Parts {
 
   void on_started() override {
     wire::LogFields line;
-    line.add("event", "listening").add("rpc", address());
+    line.add(wire::Event::listening).add("rpc", address());
     access_.write(Level::info, line.add("tls", settings_.server.security.tls.kind()).text());
     served_.set_dismissal([this] { shared_.door().cut_off_clients(); });
   }

@@ -117,7 +117,7 @@ void HealthWatch::publish(FrontDoor& door) {
       return door.dismiss_earlier_clients();
     case Dismissals::Whom::all:
       sources_.notice(Level::warn, wire::LogFields{}
-                                       .add("event", "clients_dismissed")
+                                       .add(wire::Event::clients_dismissed)
                                        .add("why", health.why.value_or(""))
                                        .text());
       return door.dismiss_clients();

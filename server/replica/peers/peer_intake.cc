@@ -601,7 +601,7 @@ void PeerIntake::log_refusal(const std::string& why) {
   const Instant now = host::run_now();
   Instant due = next_notice_;
   if (now >= due && next_notice_.compare_exchange_strong(due, now + notice_interval)) {
-    notice_(Level::warn, wire::LogFields{}.add("event", "peer_refused").add("why", why).text());
+    notice_(Level::warn, wire::LogFields{}.add(wire::Event::peer_refused).add("why", why).text());
   }
 }
 

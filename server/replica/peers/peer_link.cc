@@ -161,7 +161,7 @@ void PeerLink::fail(const Error& error) {
   }
   if (was_up || !std::exchange(has_logged_unreachable_, true)) {
     notice_(Level::warn, wire::LogFields{}
-                             .add("event", was_up ? "peer_lost" : "peer_unreachable")
+                             .add(was_up ? wire::Event::peer_lost : wire::Event::peer_unreachable)
                              .add("peer", peer_.node.value)
                              .add("at", host::to_text(endpoint()))
                              .add("why", error.message)
@@ -331,7 +331,7 @@ void PeerLink::on_input(std::size_t count) {
     failed_handshakes_ = 0;
     ++connects_;
     notice_(Level::info, wire::LogFields{}
-                             .add("event", "peer_connected")
+                             .add(wire::Event::peer_connected)
                              .add("peer", peer_.node.value)
                              .add("at", host::to_text(endpoint()))
                              .text());

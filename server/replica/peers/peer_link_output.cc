@@ -16,7 +16,7 @@ void PeerLink::gather(ByteView message, std::uint64_t msg) {
   if (message.size() > peer_message_bytes_max) {
     ++dropped_;
     notice_(Level::error, wire::LogFields{}
-                              .add("event", "message_too_large")
+                              .add(wire::Event::message_too_large)
                               .add("to", peer_.node.value)
                               .add("bytes", message.size())
                               .text());

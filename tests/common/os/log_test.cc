@@ -187,12 +187,12 @@ BOOST_AUTO_TEST_CASE(lines_below_the_level_are_not_written) {
 BOOST_AUTO_TEST_CASE(a_value_with_line_ends_and_quotes_stays_on_one_line) {
   const Folder folder;
   const auto log = open_log({.path = folder.file("a.log")});
-  LogWriter{*log}.write(Level::info,
-                        wire::LogFields{}.add("event", "x").add("key", "a \"b\"\nc\x01").text());
+  LogWriter{*log}.write(
+      Level::info, wire::LogFields{}.add(wire::Event::vote).add("key", "a \"b\"\nc\x01").text());
   log->close();
   const auto lines = lines_of(folder.file("a.log"));
   BOOST_TEST_REQUIRE(lines.size() == 1U);
-  BOOST_TEST(lines[0].ends_with(R"(event=x key="a \"b\"\nc\u0001")"), lines[0]);
+  BOOST_TEST(lines[0].ends_with(R"(event=vote key="a \"b\"\nc\u0001")"), lines[0]);
 }
 
 BOOST_AUTO_TEST_CASE(an_error_is_handed_over_at_once_and_the_rest_when_flushed) {

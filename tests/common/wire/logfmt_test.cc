@@ -52,7 +52,7 @@ BOOST_AUTO_TEST_CASE(printable_utf8_stands_as_it_is) {
 
 BOOST_AUTO_TEST_CASE(fields_are_separated_by_one_blank) {
   LogFields fields;
-  fields.add("event", "vote").add("term", 3).add("why", "not now");
+  fields.add(wire::Event::vote).add("term", 3).add("why", "not now");
   BOOST_TEST(fields.text() == "event=vote term=3 why=\"not now\"");
   fields.clear();
   fields.add("a", 1);

@@ -1,12 +1,8 @@
-// Checks that the table in event_table.cc declares every log event: the events in the servers'
-// source code, and the events that the servers log in the simulator.
-#include "tools/logs/model/event_table.h"
-
+// Checks the table of log events against the lines that the servers log in the simulator.
 #include <stdlib.h>
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <memory>
 #include <set>
@@ -18,6 +14,7 @@
 #include "common/sim/note_files.h"
 #include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
+#include "common/wire/logfmt.h"
 #include "phase3_2pc/sim/sim_protocol.h"
 #include "phase4_paxos/sim/sim_protocol.h"
 #include "phase5_raft/sim/sim_protocol.h"
@@ -32,40 +29,6 @@ namespace kv::logs {
 BOOST_AUTO_TEST_SUITE(tools_event_table)
 
 namespace {
-
-/// Collects the string literals in the argument that follows each `marker`. The argument may be
-/// "a", or x ? "a" : "b".
-void add_names_after(std::string_view marker, const std::string& source,
-                     std::set<std::string>& names) {
-  for (std::size_t at = source.find(marker); at != std::string::npos;
-       at = source.find(marker, at + 1)) {
-    const std::size_t begin = at + marker.size();
-    const std::size_t end = source.find_first_of(",)", begin);
-    for (std::size_t open = source.find('"', begin); open < end;) {
-      const std::size_t close = source.find('"', open + 1);
-      names.insert(source.substr(open + 1, close - open - 1));
-      open = source.find('"', close + 1);
-    }
-  }
-}
-
-std::set<std::string> events_in_sources(const std::string& folder) {
-  std::set<std::string> names;
-  for (const auto& file : std::filesystem::recursive_directory_iterator{folder}) {
-    if (file.path().extension() != ".cc") {
-      continue;
-    }
-    std::string source;
-    std::getline(std::ifstream{file.path()}, source, '\0');
-    for (const std::string_view marker :
-         {"add(\"event\",", "coordinator_role,", "participant_role,", "log_op(", "log_hop(",
-          "log_reads(", "hop_fields(", "log_line(", "note_wait(", "note_role(Level::info,",
-          " event(", "log_bad_message("}) {
-      add_names_after(marker, source, names);
-    }
-  }
-  return names;
-}
 
 std::unique_ptr<sim::Protocol> talkative(std::uint32_t phase) {
   if (phase == 3) {
@@ -104,7 +67,8 @@ class LoggedRun final : public sim::NoteSink {
 
   void line(Instant at, NodeId node, Level level, std::string_view fields) override {
     const std::string event{find_field(fields, "event").value_or("")};
-    if (node.value != 0 && declared_event(Author::server, phase_, event) == nullptr) {
+    if (node.value != 0 &&
+        declared_event(Author::server, phase_, wire::event_named(event)) == nullptr) {
       undeclared.insert(event);
     }
     if (event == "answered" && find_field(fields, "result") == "ok") {
@@ -220,18 +184,14 @@ BOOST_AUTO_TEST_CASE(the_step_by_step_output_of_simulated_runs_is_complete) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(the_event_table_declares_every_event_in_the_server_sources) {
-  const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},
-                                                     {"phase5_raft", 5}, {"common/replica", 5},
-                                                     {"common/os", 5},   {"server/replica", 5}};
-  for (const auto& [folder, phase] : folders) {
-    const std::set<std::string> events = events_in_sources(folder);
-    BOOST_TEST(!events.empty(), folder);
-    for (const std::string& event : events) {
-      BOOST_TEST(declared_event(Author::server, phase, event) != nullptr,
-                 folder << " logs " << event << ": declare it in tools/logs/model/event_table.cc");
-    }
+BOOST_AUTO_TEST_CASE(each_event_is_found_by_the_name_that_its_lines_have) {
+  for (std::size_t i = 1; i < wire::event_fields.size(); ++i) {
+    const auto event = static_cast<Event>(i);
+    const std::string fields = wire::LogFields{}.add("node", 1).add(event).add("us", 2).text();
+    BOOST_TEST((head_of(fields).id == event), fields);
   }
+  BOOST_TEST(wire::LogFields{}.add(Event::operator_).text() == "event=operator");
+  BOOST_TEST((head_of("node=1 event=of_a_later_release").id == Event::other));
 }
 
 // The test also checks the traces of simple writes: each trace must have exactly one decision,
@@ -241,7 +201,7 @@ BOOST_AUTO_TEST_CASE(simulated_runs_log_only_declared_events) {
     const LoggedRun run{phase};
     for (const std::string& event : run.undeclared) {
       BOOST_ERROR("phase " << phase << " logs " << event
-                           << ": declare it in tools/logs/model/event_table.cc");
+                           << ", which common/wire/log_events.h gives to other writers");
     }
     const auto traces = run.traces();
     std::size_t forwarded = 0;

@@ -49,7 +49,7 @@ void AcceptorFailures::end_turn(const Result<>& outcome) {
     draw_victim();
   } else {  // The victim stays, since a call that timed out may still take effect.
     wire::LogFields fields;
-    fields.add("event", "fault_skipped")
+    fields.add(wire::Event::fault_skipped)
         .add("what", "kill")
         .add("role", "acceptor")
         .add("why", outcome.error().message);

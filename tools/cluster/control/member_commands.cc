@@ -226,7 +226,7 @@ void MemberCommands::start_anew(NodeId node, const Cluster::Done& done) {
 
 void MemberCommands::log_end(const ChangeRequest& request, const Result<>& result) {
   wire::LogFields fields;
-  fields.add("event", result ? "member_change" : "member_change_failed")
+  fields.add(result ? wire::Event::member_change : wire::Event::member_change_failed)
       .add("verb", name_of(request.verb))
       .add("on", subject_of(request));
   if (!result) {

@@ -159,7 +159,7 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
 void FaultPlayer::on_struck(const std::shared_ptr<Active>& active, const Result<>& struck) {
   const Fault& fault = active->fault;
   if (struck) {
-    log_event("fault_begins", *active, {});
+    log_event(wire::Event::fault_begins, *active, {});
     if (active->confirm) {
       active->confirm(confirmation_of(*active) +
                       (fault.lasts ? " for " + sim::format_duration(*fault.lasts) : ""));
@@ -173,7 +173,7 @@ void FaultPlayer::on_struck(const std::shared_ptr<Active>& active, const Result<
       after(*fault.lasts, [this, active] { end(active); });
     }
   } else {
-    log_event("fault_skipped", *active, struck.error().message);
+    log_event(wire::Event::fault_skipped, *active, struck.error().message);
   }
   if (active->begun) {
     active->begun(struck);
@@ -286,7 +286,7 @@ Result<> FaultPlayer::strike_links(const std::shared_ptr<Active>& active, NodeId
 void FaultPlayer::end(const std::shared_ptr<Active>& active) {
   if (std::erase(in_force_, active) >
       0) {  // otherwise a command has undone it, and the current fault is another one
-    log_event("fault_ends", *active, {});
+    log_event(wire::Event::fault_ends, *active, {});
     switch (active->fault.kind) {
       case FaultKind::crash:
         return end_crash(*active);
@@ -310,7 +310,7 @@ void FaultPlayer::end(const std::shared_ptr<Active>& active) {
 void FaultPlayer::end_crash(Active& active) {
   if (active.fault.damage == sim::DiskDamage::wiped && cluster_.is_down(active.node)) {
     if (const Result<> wiped = cluster_.wipe(active.node); !wiped) {
-      log_event("fault_skipped", active, wiped.error().message);
+      log_event(wire::Event::fault_skipped, active, wiped.error().message);
     }
   }
   if (has_company(active) || !cluster_.is_down(active.node)) {
@@ -330,7 +330,7 @@ void FaultPlayer::end_crash(Active& active) {
 void FaultPlayer::end_role_kill(const std::shared_ptr<Active>& active) {
   const auto finish = [this, active](const Result<>& restarted) {
     if (!restarted) {
-      log_event("fault_skipped", *active, "its end: " + restarted.error().message);
+      log_event(wire::Event::fault_skipped, *active, "its end: " + restarted.error().message);
     }
     if (active->over) {
       active->over();
@@ -348,7 +348,7 @@ void FaultPlayer::forget_role_kills(NodeId node, const std::string& role) {
     const bool ends = each->fault.kind == FaultKind::kill && each->node == node &&
                       (role == every_role || each->fault.role == role);
     if (ends) {
-      log_event("fault_ends", *each, {});
+      log_event(wire::Event::fault_ends, *each, {});
     }
     return ends;
   });
@@ -398,7 +398,8 @@ void FaultPlayer::heal_one_by_one(const Active& active) {
           [this, link, fault = active.fault, how = active.how, heals = heals_] {
             if (heals == heals_) {  // otherwise the link was healed since, and perhaps cut again
               --links_healing_;
-              cluster_.log_event(Level::info, sim::fault_fields("link_healed", fault, {}, {link}));
+              cluster_.log_event(Level::info,
+                                 sim::fault_fields(wire::Event::link_healed, fault, {}, {link}));
               cluster_.links()->heal(link, how);
             }
           });
@@ -497,7 +498,7 @@ Result<> FaultPlayer::resume(NodeId node) {
         return each->node != node || each->fault.kind != FaultKind::pause;
       });
   for (auto each = over; each != in_force_.end(); ++each) {
-    log_event("fault_ends", **each, {});  // in the words in which it began
+    log_event(wire::Event::fault_ends, **each, {});  // in the words in which it began
   }
   in_force_.erase(over, in_force_.end());
   return cluster_.resume(node);
@@ -513,7 +514,7 @@ bool FaultPlayer::heal() {
   weathers_.clear();
   links_healing_ = 0;
   ++heals_;
-  cluster_.log_event(Level::warn, "event=healed");
+  cluster_.log_event(Level::warn, wire::event_field(wire::Event::healed));
   cluster_.links()->heal_all();
   return had_faults;
 }
@@ -528,7 +529,7 @@ bool FaultPlayer::can_repeat() const {
   return cluster_.links() != nullptr && cluster_.links()->can_repeat();
 }
 
-void FaultPlayer::log_event(const char* event, const Active& active, const std::string& why) {
+void FaultPlayer::log_event(wire::Event event, const Active& active, const std::string& why) {
   wire::LogFields more;
   if (active.fault.kind == FaultKind::crash && active.fault.point != sim::CrashPoint::now) {
     more.add("point_ignored", name_of(active.fault.point));

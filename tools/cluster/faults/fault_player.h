@@ -18,6 +18,7 @@
 #include "common/core/random.h"
 #include "common/core/result.h"
 #include "common/sim/scenario/scenario.h"
+#include "common/wire/log_events.h"
 #include "tools/cluster/cluster.h"
 #include "tools/cluster/faults/fault_target.h"
 
@@ -96,7 +97,7 @@ class FaultPlayer {
   void resolve(const std::string& who, Instant until, std::function<void(NodeId)> found);
   void find_until(const std::string& role, Instant until, std::function<void(NodeId)> found);
   bool can_repeat() const;
-  void log_event(const char* event, const Active& active, const std::string& why);
+  void log_event(wire::Event event, const Active& active, const std::string& why);
   void after(Duration delay, std::function<void()> task);
 
   host::EventLoop& loop_;

@@ -153,7 +153,7 @@ class EtcdService final : public Service {
       dismisses_until_ = host::run_now() + dismissal_time;
       log_event(
           Level::warn,
-          wire::LogFields{}.add("event", "clients_dismissed").add("why", why_etcd_was_replaced));
+          wire::LogFields{}.add(wire::Event::clients_dismissed).add("why", why_etcd_was_replaced));
       const MutexLock lock{mutex_};
       if (dismiss_clients_) {
         dismiss_clients_();
@@ -171,7 +171,7 @@ class EtcdService final : public Service {
     const MemberStatus& first = members_.first_status();
     const bool leads = first.leader != 0 && first.leader == first.member;
     if (leads && std::exchange(led_term_, first.term) != first.term) {
-      log_event(Level::info, wire::LogFields{}.add("event", "leader").add("term", first.term));
+      log_event(Level::info, wire::LogFields{}.add(wire::Event::leader).add("term", first.term));
     }
     advise(health.why);
     using enum host::Metric::Kind;
@@ -200,7 +200,7 @@ class EtcdService final : public Service {
     has_advised_ = why.has_value();
     const std::string words = why.value_or("etcd serves again");
     log_event(has_advised_ ? Level::warn : Level::info,
-              wire::LogFields{}.add("event", "advice").add("why", words));
+              wire::LogFields{}.add(wire::Event::advice).add("why", words));
     host::print_warning({gateway_name, ": ", words});
   }
 

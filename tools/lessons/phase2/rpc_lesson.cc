@@ -13,6 +13,7 @@
 #include "common/os/clock.h"
 #include "common/os/process/this_thread.h"
 #include "common/store/service/backend.h"
+#include "common/wire/logfmt.h"
 #include "phase2_rpc/console/rpc_transport.h"
 #include "phase2_rpc/rpc_frame.h"
 #include "phase2_rpc/server/access_log.h"
@@ -95,7 +96,9 @@ Result<> RpcLesson::start() {
   if (std::string why = server_.start(); !why.empty()) {
     return Error{std::move(why)};
   }
-  access_.write(Level::info, "event=listening rpc=" + to_text(server_.address()));
+  access_.write(
+      Level::info,
+      wire::LogFields{}.add(wire::Event::listening).add("rpc", to_text(server_.address())).text());
   return {};
 }
 
@@ -105,7 +108,7 @@ Result<> RpcLesson::act(const Action& action) {
   }
   if (action.verb == "ask") {
     stage_.ask(connect_to(server_.address().port), action.request);
-    return stage_.await("event=answer", ++calls_);
+    return stage_.await(wire::event_field(wire::Event::answer), ++calls_);
   }
   if (action.verb == "delay") {
     return delay(action.request);
@@ -171,7 +174,7 @@ Result<> RpcLesson::delay(const std::string& request) {
 
 Result<> RpcLesson::release() {
   const Result<> relayed = pass_frame(std::exchange(to_client_, {}), to_server_);
-  return relayed ? stage_.await("event=answer", ++calls_) : relayed;
+  return relayed ? stage_.await(wire::event_field(wire::Event::answer), ++calls_) : relayed;
 }
 
 // --- two threads at one lock ---------------------------------------------------------------------
@@ -192,13 +195,13 @@ Result<> RpcLesson::ask_beside_holder(const std::string& request) {
   const auto rival = std::async(std::launch::async, [this, request] {
     stage_.ask(connect_to(server_.address().port), request);
   });
-  Result<> works = stage_.await("event=work", ++calls_);
+  Result<> works = stage_.await(wire::event_field(wire::Event::work), ++calls_);
   std::this_thread::sleep_for(time_to_reach_lock);
   may_unlock_.raise();
   holder_.get();
-  works = works ? stage_.await("event=answer", calls_ - 1) : works;
+  works = works ? stage_.await(wire::event_field(wire::Event::answer), calls_ - 1) : works;
   may_continue_.raise();
-  works = works ? stage_.await("event=answer", calls_) : works;
+  works = works ? stage_.await(wire::event_field(wire::Event::answer), calls_) : works;
   if (works && !has_met_.exchange(false)) {
     return Error{
         "no thread has waited for the lock: the lock was removed, or this machine is very busy"};

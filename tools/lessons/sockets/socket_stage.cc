@@ -12,6 +12,7 @@
 
 #include "common/client/console.h"
 #include "common/os/clock.h"
+#include "common/wire/logfmt.h"
 #include "tools/lessons/timeline.h"
 
 namespace kv::lessons {
@@ -88,7 +89,8 @@ Result<std::unique_ptr<SocketStage>> SocketStage::open(std::uint32_t phase) {
   if (!log) {
     return log.error();
   }
-  host::LogWriter{**log}.write(Level::info, "event=started steps=yes");
+  host::LogWriter{**log}.write(
+      Level::info, wire::LogFields{}.add(wire::Event::started).add("steps", "yes").text());
   return std::unique_ptr<SocketStage>{new SocketStage{std::move(file), std::move(*log)}};
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/wire/log_events.h"
 #include "phase2_rpc/console/rpc_transport.h"
 
 namespace kv::load {
@@ -21,7 +22,8 @@ void RpcAttempts::connect(Connection& connection, std::size_t target) {
   connection.is_counted = false;
   connection.stub =
       std::make_unique<rpc::RpcClient>(options, [&connection](Level, std::string_view fields) {
-        connection.is_unreachable |= fields.starts_with("event=rpc_unreachable");
+        connection.is_unreachable |=
+            fields.starts_with(wire::event_field(wire::Event::rpc_unreachable));
       });
 }
 

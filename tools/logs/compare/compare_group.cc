@@ -12,6 +12,7 @@
 #include <boost/json/parse.hpp>
 
 #include "common/kv/names.h"
+#include "common/wire/log_events.h"
 
 namespace kv::logs {
 namespace {
@@ -266,8 +267,9 @@ void Group::line(std::string_view text) {
 /// affect a log's verdict, unless it looks like a client's request or answer.
 void Group::odd_line(std::string_view text) {
   ++not_understood_;
-  const bool has_end = text.find("event=answer") != text.npos;
-  if (text.find("client=") != text.npos && (has_end || text.find("event=request") != text.npos)) {
+  const bool has_end = text.find(wire::event_field(Event::answer)) != text.npos;
+  if (text.find("client=") != text.npos &&
+      (has_end || text.find(wire::event_field(Event::request)) != text.npos)) {
     logged_.doubt({.why = file_and_line() + " has no valid timestamp. A log line must begin with a "
                                             "time such as 2026-11-20T12:00:00.123456Z",
                    .hides = true});

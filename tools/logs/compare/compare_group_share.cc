@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/core/hash.h"
+#include "common/wire/log_events.h"
 #include "tools/logs/compare/compare_group.h"
 
 namespace kv::logs {
@@ -49,7 +50,7 @@ void Group::keep(Step step) {
   const auto is_near = [&step](const Interval& off) {
     return step.at + shutdown_max_us >= off.begin && step.at < off.end;
   };
-  if (step.id != Event::replica_ended || text_in(step.rest, "how") != "exit status 0" ||
+  if (step.id != Event::replica_ended || text_in(step.rest, "how") != wire::words::by_exit(0) ||
       std::ranges::none_of(share_.switched_off, is_near)) {
     log_.keep(std::move(step));
   }

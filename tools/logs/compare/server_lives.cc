@@ -10,6 +10,7 @@
 #include <boost/pending/disjoint_sets.hpp>
 
 #include "common/os/log.h"
+#include "common/wire/logfmt.h"
 #include "tools/logs/compare/server_totals.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/intervals.h"
@@ -263,16 +264,17 @@ std::vector<Step> ServerLives::unwatched() const {
     if (std::ranges::any_of(lives_, watches)) {
       continue;
     }
-    const auto add = [&](Micros at, std::string_view event) {
-      steps.push_back(
-          step_of(at, fmt::format("process=cluster event={} on={}", event, life.writer.first)));
+    const auto add = [&](Micros at, Event event, std::string_view how = {}) {
+      wire::LogFields fields;
+      fields.add("process", "cluster").add(event).add("on", life.writer.first);
+      steps.push_back(step_of(at, (how.empty() ? fields : fields.add("how", how)).text()));
     };
     if (life.start_logged) {
-      add(life.when.begin, "replica_ready");
+      add(life.when.begin, Event::replica_ready);
     }
     // A process that logged no stop and was not started again may still be running.
     if (life.stopped || life.restarts_at != INT64_MAX) {
-      add(life.when.end, life.stopped ? R"(replica_ended how="exit status 0")" : "replica_ended");
+      add(life.when.end, Event::replica_ended, life.stopped ? wire::words::by_exit(0) : "");
     }
   }
   return steps;

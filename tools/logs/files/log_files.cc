@@ -9,6 +9,7 @@
 #include <tuple>
 
 #include "common/core/text/capitals.h"
+#include "common/wire/log_events.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -125,7 +126,8 @@ bool is_idle_run(const std::string& folder) {
   std::vector<std::string> files = is_idle ? logs_in(folder) : std::vector<std::string>{};
   std::erase_if(files, is_default_client_log);
   const auto take = [&is_idle](std::int64_t /*at*/, std::string_view line) {
-    is_idle = is_idle && line.find(" event=request ") == line.npos;
+    is_idle =
+        is_idle && find_field(fields_of(line), "event") != wire::event_name(wire::Event::request);
   };
   return read_timed_lines(files, take) && is_idle;
 }

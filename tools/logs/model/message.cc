@@ -4,6 +4,7 @@
 #include <map>
 #include <tuple>
 
+#include "common/wire/log_events.h"
 #include "phase3_2pc/catalogue/labels.h"
 #include "phase4_paxos/catalogue/labels.h"
 #include "phase5_raft/catalogue/labels.h"
@@ -144,24 +145,24 @@ void refine_kind(Message& message) {
 Reason reason_named(std::string_view value) {
   using enum Reason;
   static const std::map<std::string_view, Reason> reasons{
-      {"busy", busy},
-      {"refused", refused},
-      {"diverged", diverged},
-      {"withdrawn", withdrawn},
-      {"no_room", no_room},
-      {"old_term", old_term},
-      {"old_log", old_log},
-      {"has_voted", has_voted},
-      {"has_leader", has_leader},
-      {"mismatch", mismatch},
-      {"later_term", higher_round},
-      {"another leads", higher_round},
-      {"no_majority", no_majority},
-      {"no majority answers", no_majority},
-      {"no majority promises", no_majority},
-      {"own_disk_hangs", own_disk_hangs},
-      {"no_member", no_member},
-      {"it is no member any more", no_member},
+      {wire::words::busy, busy},
+      {wire::words::refused, refused},
+      {wire::words::diverged, diverged},
+      {wire::words::withdrawn, withdrawn},
+      {wire::words::no_room, no_room},
+      {wire::words::old_term, old_term},
+      {wire::words::old_log, old_log},
+      {wire::words::has_voted, has_voted},
+      {wire::words::has_leader, has_leader},
+      {wire::words::mismatch, mismatch},
+      {wire::words::later_term, higher_round},
+      {wire::words::another_leads, higher_round},
+      {wire::words::no_majority, no_majority},
+      {wire::words::no_majority_answers, no_majority},
+      {wire::words::no_majority_promises, no_majority},
+      {wire::words::own_disk_hangs, own_disk_hangs},
+      {wire::words::no_member, no_member},
+      {wire::words::no_member_any_more, no_member},
   };
   const auto found = reasons.find(value);
   return found == reasons.end() ? unknown : found->second;

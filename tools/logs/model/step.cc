@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/wire/log_events.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -18,7 +19,7 @@ LineHead head_of(std::string_view fields) {
   for (Field field; head.event.empty() && next_field(fields, field);) {
     if (field.name == "event") {
       head.event = field.value;
-      head.id = event_named(field.value);
+      head.id = wire::event_named(field.value);
     } else if (field.name == "phase") {
       head.phase = small_number_of(field.value);
     } else if (field.name == "node") {
@@ -34,7 +35,7 @@ LineHead head_of(std::string_view fields) {
   if (head.author == Author::server && head.node == 0 && head.phase >= 3) {
     // In phases 3 to 5, a replica's line always names its node. This line names no node, so a
     // simulator wrote it, about a simulated client or a fault.
-    const bool of_faults = declared_event(Author::cluster, 0, head.event) != nullptr;
+    const bool of_faults = declared_event(Author::cluster, 0, head.id) != nullptr;
     head.author = of_faults ? Author::cluster : Author::client;
   }
   // The single server of phases 1 and 2 logs no node number, so it counts as node 1.
@@ -101,7 +102,7 @@ StepWindow part_of(StepWindow steps, const Interval& when) {
 
 const EventType& type_of(const Step& step) {
   static constexpr EventType undeclared;
-  const EventType* const type = declared_event(step.author, step.phase, step.event);
+  const EventType* const type = declared_event(step.author, step.phase, step.id);
   return type == nullptr ? undeclared : *type;
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "tools/logs/files/log_time.h"
-#include "tools/logs/model/event_table.h"
+#include "tools/logs/model/event.h"
 
 namespace kv::logs {
 

@@ -451,13 +451,13 @@ void SceneReader::add_scene(Scene scene) {
 }
 
 Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
-                                        std::string_view unwanted) {
+                                        std::optional<Event> unwanted) {
   std::vector<TimedLine> lines;
   SeenLines seen;  // a client's lines are also in the run's client.log, and users keep copies
   std::size_t bytes = 0;
   const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
-    if (bytes <= finished_log_bytes_max &&
-        (unwanted.empty() || head_of(fields_of(line)).event != unwanted) && !seen.again(line)) {
+    if (bytes <= finished_log_bytes_max && (!unwanted || head_of(fields_of(line)).id != unwanted) &&
+        !seen.again(line)) {
       bytes += line.size();
       lines.push_back({at, std::string{line}});
     }

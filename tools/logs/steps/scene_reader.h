@@ -146,7 +146,7 @@ inline constexpr std::size_t finished_log_bytes_max = std::size_t{1024} * 1024 *
 /// Returns the lines of these logs in time order, without copies. The lines of the event
 /// `unwanted` are left out. Fails if a file can't be read, or beyond `finished_log_bytes_max`.
 Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
-                                        std::string_view unwanted = {});
+                                        std::optional<Event> unwanted = {});
 /// Passes the scenes of a finished run to `take`. `lines` must be in time order.
 void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,
                  const std::function<void(const Scene&)>& take);

@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 
 #include <algorithm>
+#include <csignal>
 #include <map>
 #include <optional>
 #include <set>
@@ -13,6 +14,7 @@
 #include "common/core/text/capitals.h"
 #include "common/core/utf8.h"
 #include "common/kv/names.h"
+#include "common/wire/log_events.h"
 #include "tools/logs/model/operation_finder.h"
 #include "tools/logs/steps/link_words.h"
 #include "tools/logs/steps/step_words.h"
@@ -242,7 +244,7 @@ void ServerText::describe_changes(const Step& step) {
     }
     if (step.id == Event::replica_ended && is(down)) {
       const std::string how = text_in(step.rest, "how");
-      line.text = how == "signal 9" ? "killed" : "ended with " + escaped(how);
+      line.text = how == wire::words::by_signal(SIGKILL) ? "killed" : "ended with " + escaped(how);
     } else if (step.id == Event::replica_ready && is(up)) {
       line.text = node.runs ? "ready for clients" : "ready, but its own log is missing";
     }

@@ -22,10 +22,10 @@ constexpr Micros trace_lead = 50'000;
 void sort_steps(std::vector<Step>& steps) {
   std::ranges::stable_sort(steps, {}, [](const Step& step) {
     const Duty duty = step.duty;
-    const int rank = duty == Duty::request                            ? 0
-                     : duty == Duty::applies || step.event == "apply" ? 2
-                     : duty == Duty::answer                           ? 3
-                                                                      : 1;
+    const int rank = duty == Duty::request                              ? 0
+                     : duty == Duty::applies || step.id == Event::apply ? 2
+                     : duty == Duty::answer                             ? 3
+                                                                        : 1;
     return std::tuple{step.at, rank, (step.author == Author::client) == (duty == Duty::answer)};
   });
 }
@@ -100,7 +100,7 @@ void Traces::own_line(Micros at, std::string_view text) {
   if (head.event.empty() || (phase_ != 0 && head.phase != 0 && head.phase != phase_)) {
     return;
   }
-  const EventType* const type = declared_event(head.author, head.phase, head.event);
+  const EventType* const type = declared_event(head.author, head.phase, head.id);
   if (op && !seen_.again(text)) {
     keep(step_of(at, fields), found->second.own);
   } else if (!op && type != nullptr && concerns_all(type->duty) &&
@@ -112,7 +112,7 @@ void Traces::own_line(Micros at, std::string_view text) {
 void Traces::other_line(Micros at, std::string_view text) {
   const std::string_view fields = fields_of(text);
   const LineHead head = find_field(fields, "op") ? LineHead{} : head_of(fields);
-  const EventType* const type = declared_event(head.author, head.phase, head.event);
+  const EventType* const type = declared_event(head.author, head.phase, head.id);
   if ((type == nullptr || type->index_field.empty()) &&
       (head.phase != 3 || !find_field(fields, "txn"))) {
     return;

@@ -1,9 +1,8 @@
 #include "tools/logs/trace/trace_arrows.h"
 
 #include <algorithm>
-#include <string>
-#include <string_view>
 
+#include "common/wire/log_events.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -12,12 +11,11 @@ namespace {
 /// Whether `other` can be the other end of a message that `step` sends or receives: it must be one
 /// of `events`, logged by `node`, and fit the ballot, term or transaction of `step`.
 bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
-                  std::string_view events) {
+                  const wire::EventPair& events) {
   const bool any_round =
       step.round.empty() || other.round.empty() || type_of(step).sender == OtherEnd::decider;
-  return other.node == node && other.author != Author::cluster &&
-         (" " + std::string{events} + " ").contains(" " + other.event + " ") &&
-         (any_round || step.round == other.round);
+  return other.node == node && other.author != Author::cluster && other.id != Event::other &&
+         std::ranges::contains(events, other.id) && (any_round || step.round == other.round);
 }
 
 /// Returns the node that made the last decision before the step with the index `at`. Returns 0 if

@@ -1,5 +1,5 @@
 // Finds the messages between the steps of an operation, which a diagram draws as arrows. The table
-// in model/event_table.cc says which log events send or receive a message.
+// in wire/log_events.h says which log events send or receive a message.
 #pragma once
 
 #include <cstddef>

@@ -265,8 +265,8 @@ int print_runs(const std::vector<std::string>& folders, bool steps) {
       std::printf("%s%s", text.empty() ? "" : std::exchange(gap, ""), text.c_str());
       any = any || !text.empty();
     };
-    const auto lines =
-        logs::lines_in(logs::logs_among(run.files().readable), steps ? "" : "receive");
+    const auto lines = logs::lines_in(logs::logs_among(run.files().readable),
+                                      steps ? std::nullopt : std::optional{logs::Event::receive});
     if (!lines) {
       return fail_trace(lines.error().message);
     }

@@ -65,7 +65,7 @@ void Auditor::store(const AuditMarks& marks) {
     stored_marks_ = marks;
   } else if (!marks_have_failed_) {
     environment_.log_event(Level::error, wire::LogFields{}
-                                             .add("event", "mark_not_stored")
+                                             .add(wire::Event::mark_not_stored)
                                              .add("why", stored.error().message)
                                              .text());
   }

@@ -22,7 +22,7 @@ std::optional<std::uint64_t> checksum_at(std::uint64_t index, const wire::Digest
 }
 
 wire::LogFields divergence_at(std::uint64_t index) {
-  return wire::LogFields{}.add("event", "divergence").add("index", index);
+  return wire::LogFields{}.add(wire::Event::divergence).add("index", index);
 }
 
 }  // namespace
@@ -208,11 +208,12 @@ void DataAudit::judge(Instant now, Effects& out) {
     return;
   }
   if (!refusal_) {
-    return out.notes.push_back({Level::info, "event=dispute_ended"});
+    return out.notes.push_back(
+        {Level::info, std::string{wire::event_field(wire::Event::dispute_ended)}});
   }
-  const char* const event = marks_.is_damaged ? "data_damaged" : "data_disputed";
-  out.notes.push_back(
-      {Level::error, wire::LogFields{}.add("event", event).add("why", *refusal_).text()});
+  const wire::Event event =
+      marks_.is_damaged ? wire::Event::data_damaged : wire::Event::data_disputed;
+  out.notes.push_back({Level::error, wire::LogFields{}.add(event).add("why", *refusal_).text()});
 }
 
 void DataAudit::send_reports(const std::vector<DataDigest>& own, Effects& out) const {

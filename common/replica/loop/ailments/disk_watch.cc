@@ -38,7 +38,7 @@ void DiskWatch::update(const VolumeNeed& need) {
                 : why_no_space(need) + ". Writes are refused until the disk has space again";
   environment_.log_event(has_space ? Level::info : Level::error,
                          wire::LogFields{}
-                             .add("event", has_space ? "disk_has_room" : "disk_full")
+                             .add(has_space ? wire::Event::disk_has_room : wire::Event::disk_full)
                              .add("why", why)
                              .text());
 }
@@ -51,7 +51,7 @@ void DiskWatch::warn_of_small_volume(const VolumeNeed& need) {
   environment_.log_event(
       Level::warn,
       wire::LogFields{}
-          .add("event", "disk_too_small")
+          .add(wire::Event::disk_too_small)
           .add("needed_bytes", need.bytes)
           .add("missing_bytes", need.missing_bytes)
           .add("why",

@@ -1,15 +1,14 @@
-// Declares the meaning of each log event. Traces, diagrams and explanations get all their knowledge
-// of events from this table.
-//
-// A new event of a server needs a row in event_table.cc, or a test fails.
+// Says what the log events of log_events.h mean. Traces, diagrams and explanations get all their
+// knowledge of events from here.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
-#include "tools/logs/model/event.h"
+#include "common/wire/log_events.h"
 
-namespace kv::logs {
+namespace kv::wire {
 
 /// The kind of program that wrote a log line. It is derived from the line's fields, never from the
 /// path of its file.
@@ -55,24 +54,59 @@ enum class OtherEnd : std::uint8_t {
   decider,      // no field: the message comes from the leader that decided
 };
 
+/// One or two events. `Event::other` fills the rest.
+using EventPair = std::array<Event, 2>;
+
+/// One row of the table.
 struct EventType {
-  std::string_view name;
+  /// The programs that write an event, as a set of bits.
+  enum Writers : std::uint8_t {
+    client = 1,
+    cluster = 2,
+    two_phase = 4,
+    paxos = 8,
+    raft = 16,
+    other_server = 32,
+    paxos_or_raft = paxos | raft,
+    server = two_phase | paxos_or_raft | other_server,
+    client_or_server = client | server,
+  };
+
+  Event event = Event::other;
+  Writers writers = server;
   EventKind kind = EventKind::local;
   Duty duty = Duty::none;
   /// For an event at which a message arrives: `sender` says how to find the sending node. `sent_at`
-  /// lists the events, separated by blanks, at which that node may have sent the message.
+  /// lists the events at which that node may have sent the message.
   OtherEnd sender = OtherEnd::none;
-  std::string_view sent_at;
+  EventPair sent_at{};
   /// For an event at which a message leaves: `receiver` says how to find the receiving node.
   /// `arrives_as` lists the events with which that node may log the arrival.
   OtherEnd receiver = OtherEnd::none;
-  std::string_view arrives_as;
-  std::string_view index_field;  // the name of the field that holds the slot or log index
-  bool covers = false;           // the event concerns all entries up to that slot or index
+  EventPair arrives_as{};
+  std::string_view index_field{};  // the name of the field that holds the slot or log index
+  bool covers = false;             // the event concerns all entries up to that slot or index
+  /// If it is not empty, server.txt and the terminal of `make run` show each line of this event of
+  /// a server: the node's name, then these words, then the line's fields.
+  std::string_view note{};
 };
 
-/// Looks up an event. `phase` matters only for lines of servers.
-/// Returns null if the event is not declared.
-const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name);
+/// Returns `Event::other` for a name that the table lacks.
+Event event_named(std::string_view name);
 
-}  // namespace kv::logs
+/// Returns null if the table has no row for this event from this author. `phase` matters only for
+/// lines of servers.
+const EventType* declared_event(Author author, std::uint32_t phase, Event event);
+
+/// Whether this event of a server can change the list of members.
+constexpr bool lists_members(Event event) {
+  return event == Event::members || event == Event::membership || event == Event::leader;
+}
+
+/// Whether this event in a real client's log carries the result of an operation.
+constexpr bool ends_an_operation(Event event) {
+  return event == Event::answer || event == Event::timeout || event == Event::lost ||
+         event == Event::not_sent;
+}
+
+}  // namespace kv::wire
