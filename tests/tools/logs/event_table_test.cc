@@ -21,6 +21,7 @@
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
+#include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/step_words.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
@@ -192,6 +193,16 @@ BOOST_AUTO_TEST_CASE(each_event_is_found_by_the_name_that_its_lines_have) {
   }
   BOOST_TEST(wire::LogFields{}.add(Event::operator_).text() == "event=operator");
   BOOST_TEST((head_of("node=1 event=of_a_later_release").id == Event::other));
+}
+
+BOOST_AUTO_TEST_CASE(an_event_with_a_note_is_in_the_servers_text_and_at_the_terminal) {
+  const std::string line = "2026-11-20T12:00:00.000000Z warn phase=5 node=2 event=clock_skew us=7";
+  const std::vector<TimedLine> lines{{TimeReader{}.read(line).value_or(0), line}};
+  std::string text;
+  make_server_text(lines, [&text](const std::string& each) { text += each; });
+  BOOST_TEST(text.contains("node 2  note     has a wrong clock: us=7\n"), text);
+  read_scenes(lines, SceneReader{}, [&text](const Scene& scene) { text = terminal_text(scene); });
+  BOOST_TEST(text.contains("node 2 has a wrong clock: us=7\n"), text);
 }
 
 // The test also checks the traces of simple writes: each trace must have exactly one decision,

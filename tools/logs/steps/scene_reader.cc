@@ -154,6 +154,11 @@ void SceneReader::read_client(const Step& step) {
 }
 
 void SceneReader::read_server(const Step& step) {
+  if (const std::string note = note_of(step); !note.empty()) {
+    add_scene({.kind = Scene::Kind::warning,
+               .at = step.at,
+               .title = fmt::format("node {} {}", step.node, note)});
+  }
   if (step.duty == Duty::request) {
     read_request(step);
   } else if (step.duty == Duty::answer || step.duty == Duty::applies) {

@@ -206,6 +206,9 @@ void ServerText::describe(const Step& step) {
   if (step.author != Author::server) {
     return;
   }
+  if (std::string note = note_of(step); !note.empty()) {
+    add(step, "note", std::move(note));
+  }
   if (const std::optional<Message> message = log_.message_with_reason(step)) {
     std::string_view transactions = step.phase == 3 ? field_of(step, "txns") : "";
     do {

@@ -406,6 +406,11 @@ std::string sentence_of(const Claim& claim) {
   }
 }
 
+std::string note_of(const Step& step) {
+  const std::string note{step.author == Author::server ? type_of(step).note : ""};
+  return note.empty() || step.rest.empty() ? note : note + ": " + escaped(step.rest);
+}
+
 const PhaseWords& phase_words(std::uint32_t phase) {
   return all_phase_words[phase < all_phase_words.size() ? phase : 0];
 }

@@ -23,6 +23,10 @@ std::vector<SceneRow> rows_without_facts(const Scene& scene);
 /// Returns the sentence for a claim that stands alone, such as a malformed packet.
 std::string sentence_of(const Claim& claim);
 
+/// Returns the words and fields of a server's line, if the table of events has a `note` for it.
+/// Otherwise the text is empty.
+std::string note_of(const Step& step);
+
 /// Formats a key or value. Only unprintable bytes are escaped.
 std::string as_typed(std::string_view bytes);
 
