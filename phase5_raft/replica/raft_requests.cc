@@ -5,7 +5,7 @@
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
-#include "common/wire/logfmt.h"
+#include "common/wire/log_events.h"
 #include "phase5_raft/replica/raft_store.h"
 #include "phase5_raft/requests/log_command.h"
 
@@ -16,16 +16,6 @@ constexpr const char* unseen_reply = "its reply was not seen here";
 
 /// The leader sends no longer result to a forwarder. The limit is for each command of an entry.
 constexpr std::size_t forwarded_value_bytes_max = 4096;
-
-constexpr const char* why_leader_is_too_old =
-    "it runs Quintet 0.5.0 or earlier: stop all replicas, then start all with the same version";
-
-/// Whether a get of an expired item has found a newer value. The forwarder gets no such result,
-/// because one of release 0.5.0 or earlier would pass it on before it has applied the entry, and
-/// could then read the older value. The handshake can't refuse those releases (peer_versions.h).
-bool has_found_newer_value(const Command& command, const Reply& reply) {
-  return command.verb == Verb::expire && !command.key.empty() && reply.status == Status::ok;
-}
 
 }  // namespace
 
@@ -116,11 +106,6 @@ void RaftStore::want_flush_of_forwarded(Instant now) {
 
 /// after_step() then applies the entries, and so answers the writes.
 void RaftStore::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
-  if (forwarded.term == Term{}) {
-    wire::LogFields fields;
-    fields.add(wire::Event::malformed).add("from", from.value).add("why", why_leader_is_too_old);
-    return out.notes.push_back({Level::error, std::move(fields).text()});
-  }
   forwarded_.on(from, forwarded, out);
   raft_.learn_commit(forwarded.term, forwarded.commit);
   want_flush_of_forwarded(now);
@@ -304,10 +289,6 @@ void RaftStore::apply_one(const EntryView& entry, Effects& out) {
     const Waiting waiting = waiting_.front();
     waiting_.pop_front();
     check(waiting.term == entry.term);  // truncated requests are no longer in waiting_
-    if (waiting.from.value != 0 && has_found_newer_value(entry_.command, reply_)) {
-      replies_for(waiting.from, waiting.boot);
-      continue;
-    }
     const bool last = waiting_.empty() || waiting_.front().index != applied_;
     send_result(waiting, last ? std::move(reply_) : Reply{reply_}, out);
   }

@@ -314,16 +314,6 @@ BOOST_AUTO_TEST_CASE(a_follower_answers_with_its_own_result_and_waits_for_no_hea
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_reply_without_a_term_is_refused_and_the_log_names_the_upgrade_step) {
-  WrongResult world{Origin{}};
-  world.group.post(1, 2, Forwarded{.boot = world.reply.boot, .replies = world.reply.replies});
-  world.group.run(seconds{1});
-  BOOST_TEST(world.group.is(world.put, Status::ok));
-  BOOST_TEST(std::ranges::any_of(world.group.notes(), [](const NotedLine& line) {
-    return line.fields.contains("stop all replicas");
-  }));
-}
-
 BOOST_AUTO_TEST_CASE(a_retry_that_joins_an_entry_of_another_replica_is_answered_by_that_entry) {
   RaftGroup group{3};
   BOOST_REQUIRE(group.make_leader(1));
