@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "common/core/quorum.h"
 #include "tests/claims/claim_checks.h"
 #include "tools/logs/steps/step_words.h"
 
@@ -126,6 +127,17 @@ bool has_true_count(const SceneRow& row, const Claim& claim, const Truth& truth)
   });
 }
 
+/// "first 2 of": with the node's own vote or without it, these replies are a majority.
+bool has_true_quorum(const Claim& claim, const Truth& truth) {
+  return claim.replies_needed == 0 || claim.fact != Fact::decision ||
+         std::ranges::any_of(truth.voters_for(claim), [&claim](const Voters& voters) {
+           const std::size_t own = voters.front().count(claim.from);
+           const std::size_t all = majority(voters.front().size());
+           return voters.size() == 1 && voters.front().size() == claim.voters &&
+                  claim.replies_needed + own >= all && claim.replies_needed <= all;
+         });
+}
+
 /// Without a lease, only the single voter of a cluster confirms a read alone.
 bool has_true_cost(const Scene& scene, const Truth& truth) {
   if (truth.phase == 3 || truth.has_leases || !scene.title.starts_with("GET") ||
@@ -140,7 +152,7 @@ std::optional<Untruth> find_in(const Scene& scene, const Truth& truth) {
   const std::vector<SceneRow> rows = rows_of(scene);
   for (const SceneRow& row : rows) {
     for (const Claim& claim : row.claims) {
-      if (!has_true_count(row, claim, truth)) {
+      if (!has_true_count(row, claim, truth) || !has_true_quorum(claim, truth)) {
         return Untruth{"a_count_fits_the_members", row.name + " " + row.facts};
       }
     }

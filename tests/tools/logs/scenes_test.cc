@@ -3,6 +3,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/joined.h"
 #include "common/core/text/wrapping.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/scene_reader.h"
@@ -11,17 +12,64 @@
 namespace kv::logs {
 namespace {
 
-/// Returns the terminal's text for these log lines, which are given times 1 ms apart.
-std::string narrated(const std::vector<std::string>& lines, std::size_t columns = 0) {
+using Lines = std::vector<std::string>;
+
+/// The lines are given times 1 ms apart.
+std::vector<Scene> scenes_in(const Lines& lines) {
   SceneReader reader;
   for (std::size_t i = 0; i < lines.size(); ++i) {
     reader.add(fmt::format("2026-01-01T00:00:00.{:03}000Z info {}", i, lines[i]));
   }
+  return reader.finish();
+}
+
+/// Returns the terminal's text for these log lines.
+std::string narrated(const Lines& lines, std::size_t columns = 0) {
   std::string text;
-  for (const Scene& scene : reader.finish()) {
+  for (const Scene& scene : scenes_in(lines)) {
     text += terminal_text(scene, columns);
   }
   return text;
+}
+
+std::string steps_file_of(const Lines& lines) {
+  StepsText steps;
+  std::string text;
+  for (const Scene& scene : scenes_in(lines)) {
+    text += steps.of(scene);
+  }
+  return text;
+}
+
+/// Adds a message of Paxos that arrives.
+void add_message(Lines& lines, int from, int to, std::string_view what) {
+  const std::string fields = fmt::format("msg={} ballot=1.1.1 name={}", lines.size(), what);
+  lines.push_back(fmt::format("phase=4 node={} event=send to={} {}", from, to, fields));
+  lines.push_back(fmt::format("phase=4 node={} event=receive from={} {}", to, from, fields));
+}
+
+/// Returns the log of a write at leader 1 of Paxos. The acceptors `early` accept before the
+/// decision, and `late` after the answer.
+Lines paxos_write(int nodes, const std::vector<int>& early, const std::vector<int>& late) {
+  Lines lines{"phase=4 node=1 event=leader ballot=1.1.1 members=" + joined(nodes_up_to(nodes), ","),
+              "phase=4 node=1 event=request op=c.1 verb=put key=k",
+              "phase=4 node=1 event=in_slot op=c.1 slot=2 ballot=1.1.1"};
+  for (int node = 2; node <= nodes; ++node) {
+    add_message(lines, 1, node, "accept slot=2");
+  }
+  const auto accept = [&lines](int node) {
+    lines.push_back(fmt::format("phase=4 node={} event=sync", node));
+    if (node != 1) {
+      add_message(lines, node, 1, "accepted first=2 last=2");
+    }
+    lines.push_back(
+        fmt::format("phase=4 node=1 event=accepted first=2 slot=2 ballot=1.1.1 from={}", node));
+  };
+  std::ranges::for_each(early, accept);
+  lines.emplace_back("phase=4 node=1 event=chosen slot=2 ballot=1.1.1");
+  lines.emplace_back("phase=4 node=1 event=answer op=c.1 verb=put result=ok");
+  std::ranges::for_each(late, accept);
+  return lines;
 }
 
 std::size_t times_in(std::string_view text, std::string_view part) {
@@ -138,6 +186,47 @@ BOOST_AUTO_TEST_CASE(a_reads_cost_counts_a_round_that_also_carries_entries) {
        "phase=5 node=1 event=receive msg=1 from=3 name=confirmed term=1 round=9",
        "phase=5 node=1 event=answer op=c.1 verb=get result=not_found"});
   BOOST_TEST(times_in(text, "cost: 3 messages") == 1, text);
+}
+
+BOOST_AUTO_TEST_CASE(the_steps_file_shows_two_replies_before_the_decision_in_whatever_order) {
+  const std::string text = steps_file_of(paxos_write(5, {1, 2, 3}, {4, 5}));
+  BOOST_TEST(text.contains("  first 2 of acceptors B C D E → leader: accepted\n"), text);
+  BOOST_TEST(text.contains("chosen\n      any 3 of 5 suffice, and it counts as one;"), text);
+  BOOST_TEST(text.contains("client: OK\n  the other 2 → leader: accepted\n"), text);
+  BOOST_TEST(steps_file_of(paxos_write(5, {5, 1, 3}, {4, 2})) == text);
+  BOOST_TEST(steps_file_of(paxos_write(5, {5, 4, 3}, {1, 2})) == text);
+}
+
+BOOST_AUTO_TEST_CASE(the_replies_that_a_decision_needs_depend_on_the_members_that_can_vote) {
+  BOOST_TEST(steps_file_of(paxos_write(3, {1, 3}, {2})).contains("  the first of acceptors B C →"));
+  BOOST_TEST(steps_file_of(paxos_write(7, {1, 2, 3, 4}, {5})).contains("  first 3 of acceptors"));
+  const std::string just_enough = steps_file_of(paxos_write(5, {1, 2, 3}, {}));
+  BOOST_TEST(just_enough.contains("  acceptors B C → leader: accepted"), just_enough);
+  BOOST_TEST(!just_enough.contains("the other 0"), just_enough);
+  Lines lines = paxos_write(5, {2, 3, 4}, {5});
+  lines.insert(lines.begin() + 1, "phase=4 node=1 event=role_died role=acceptor");
+  const std::string text = steps_file_of(lines);
+  BOOST_TEST((text.contains("  first 3 of acceptors") && text.contains(" 3 of 5 suffice;")), text);
+}
+
+BOOST_AUTO_TEST_CASE(the_steps_file_shows_that_a_read_and_an_election_need_only_a_majority) {
+  Lines lines{"phase=4 node=1 event=request op=c.0 verb=ping",
+              "phase=4 node=1 event=answer op=c.0 verb=ping result=ok"};
+  const auto ask_all = [&lines](std::string_view request, std::string_view reply) {
+    for (const int node : {2, 3, 4, 5}) {
+      add_message(lines, 1, node, request);
+      add_message(lines, node, 1, reply);
+    }
+  };
+  ask_all("prepare", "promise");
+  lines.emplace_back("phase=4 node=1 event=leader ballot=1.1.1 members=1,2,3,4,5");
+  lines.emplace_back("phase=4 node=1 event=request op=c.1 verb=get key=k");
+  ask_all("heartbeat round=7", "confirmed round=7");
+  lines.emplace_back("phase=4 node=1 event=answer op=c.1 verb=get result=not_found");
+  const std::string text = steps_file_of(lines);
+  BOOST_TEST(text.contains("  first 2 of acceptors B C D E → proposer A: promise\n"), text);
+  BOOST_TEST(text.contains("  first 2 of followers B C D E → leader: confirmed\n"), text);
+  BOOST_TEST(times_in(text, "  the other 2 → ") == 2, text);
 }
 
 // The list with five members applies from slot 20 on. A lagging node then logs the older list with

@@ -10,9 +10,14 @@
 namespace kv::logs {
 namespace {
 
-/// Parses the log field `members`. In Paxos, "1,2,3.4" lists the nodes 1, 2 and 3, and ".4" is node
-/// 3's incarnation number. In Raft, "1,2,3 from 3,4,5 learners 6" means that the voters are
-/// changing from 3,4,5 to 1,2,3, and that node 6 does not vote.
+void keep_latest(auto& lists) {
+  if (lists.size() > Members::lists_max) {
+    lists.erase(lists.begin());
+  }
+}
+
+}  // namespace
+
 Voters voters_in(const Step& step) {
   const std::string field = text_in(step.rest, "members");
   Voters voters;
@@ -26,14 +31,6 @@ Voters voters_in(const Step& step) {
   }
   return voters;
 }
-
-void keep_latest(auto& lists) {
-  if (lists.size() > Members::lists_max) {
-    lists.erase(lists.begin());
-  }
-}
-
-}  // namespace
 
 NodeSet nodes_up_to(std::uint64_t count) {
   constexpr std::uint64_t count_max = 64;

@@ -21,6 +21,10 @@ struct Voters {
   bool is_majority(const NodeSet& nodes) const;
 };
 
+/// Parses the log field `members`. In Paxos, "1,2,3.4" lists the nodes 1, 2 and 3, and ".4" is node
+/// 3's incarnation number. In Raft, "1,2,3 from 3,4,5 learners 6" means that the voters are
+/// changing from 3,4,5 to 1,2,3, and that node 6 does not vote.
+Voters voters_in(const Step& step);
 /// Returns the nodes 1 to `count`, but at most 64 nodes.
 NodeSet nodes_up_to(std::uint64_t count);
 /// Returns the nodes that are in both sets.

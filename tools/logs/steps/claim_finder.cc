@@ -174,7 +174,9 @@ bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
               .sender = Role::replica,
               .fate = is_confirmed() ? Fate::enough : Fate::untold});
   if (is_granted) {
-    add(Fact::confirmation, when.end, scene_.lead, Role::leader).nodes = std::move(in_time);
+    Claim& claim = add(Fact::confirmation, when.end, scene_.lead, Role::leader);
+    claim.nodes = std::move(in_time);
+    set_quorum(claim, voters, steps_.log.timeline(), when.begin);
   }
   return is_granted;
 }
@@ -267,6 +269,8 @@ void ClaimFinder::add_ballots() {
   for (const Step& step : steps_.window) {
     if ((step.id == Event::adopt || step.id == Event::follow) && is_waiting(step.node, step.at)) {
       add_once(claim_of_election(step));
+    } else if (step.id == Event::leader && ballots.contains(step.round)) {
+      add(claim_of_victory(step, steps_.log.cluster(), ballots[step.round]));
     }
   }
 }

@@ -79,7 +79,9 @@ void ClaimFinder::add_round(Round& round) {
              {.at = at, .sender = role, .last = round.index, .fate = Fate::enough});
   Claim& claim = add(Fact::decision, at, round.leader, Role::leader);
   claim.first = claim.last = round.index;
-  count_in(claim, round.agreed, voters_of(round, at));
+  const Voters voters = voters_of(round, at);
+  count_in(claim, round.agreed, voters);
+  set_quorum(claim, voters, steps_.log.timeline(), round.begin);
 }
 
 /// Adds the leader's `accept` or `append_entries` messages. A resend after the decision is added

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/core/quorum.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -133,6 +134,24 @@ Claim claim_of_election(const Step& step) {
     claim.reason = reason_named(text_in(step.rest, "why"));
   }
   return claim;
+}
+
+Claim claim_of_victory(const Step& step, const ClusterState& cluster, Micros begin) {
+  Claim claim = claim_of(Fact::wins, step, step.phase == 5 ? Role::candidate : Role::proposer);
+  set_quorum(claim, voters_in(step), cluster.timeline(), begin);
+  return claim;
+}
+
+void set_quorum(Claim& claim, const Voters& voters, const Timeline& timeline, Micros begin) {
+  if (voters.lists.size() != 1) {
+    return;
+  }
+  const NodeSet& members = voters.lists.front();
+  const std::vector<Trouble> dead = timeline.dead_roles(Role::acceptor, {begin, claim.at});
+  const bool votes =
+      members.contains(claim.from) && !std::ranges::contains(dead, claim.from, &Trouble::node);
+  claim.voters = static_cast<std::uint32_t>(members.size());
+  claim.replies_needed = static_cast<std::uint32_t>(majority(members.size())) - (votes ? 1 : 0);
 }
 
 void add_row(std::vector<SceneRow>& rows, SceneRow row) {

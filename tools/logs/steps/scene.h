@@ -96,6 +96,8 @@ struct Claim {
   std::uint64_t last = 0;   // the last slot or log index; 0: the claim has none
   std::uint32_t count = 0;
   std::uint32_t voters = 0;  // the number of voters, of which `count` have agreed
+  /// For a step that needs a majority: how many replies of other nodes it needs. 0: not known.
+  std::uint32_t replies_needed = 0;
   NodeSet nodes{};
   Reason reason = Reason::unknown;
   Fate fate = Fate::untold;
@@ -172,6 +174,11 @@ Claim claim_of(const Message& message);
 Claim claim_of(Fact fact, const Step& step, Role role);
 /// Returns the claim for an `adopt`, `truncate`, `step_down` or `follow` line.
 Claim claim_of_election(const Step& step);
+/// Returns the claim for a `leader` line. The election has begun at `begin`.
+Claim claim_of_victory(const Step& step, const ClusterState& cluster, Micros begin);
+/// Sets `voters` and `replies_needed` of a step for which the node has collected a majority since
+/// `begin`. Both stay 0 while the members change, because no single number would be true.
+void set_quorum(Claim& claim, const Voters& voters, const Timeline& timeline, Micros begin);
 
 /// Appends the row, or merges it into an earlier row that has the same words and the same sender or
 /// receiver. A merge moves the step up, so rows are not merged if a row between them may have

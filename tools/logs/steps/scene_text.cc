@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/core/joined.h"
+#include "common/core/quorum.h"
 #include "common/core/text/wrapping.h"
 #include "tools/logs/steps/step_words.h"
 
@@ -142,6 +143,49 @@ NodeSet take_numbers(std::string_view& text) {
   return nodes;
 }
 
+/// Whether this row has enough of the replies that came before `decision`, and count for it.
+bool has_quorum(const SceneRow& row, const Claim& decision) {
+  using enum MessageKind;
+  NodeSet in_time;
+  for (const Claim& each : row.claims) {
+    const bool counts = decision.fact == Fact::wins
+                            ? each.message == promise || each.message == vote_granted
+                        : decision.fact == Fact::confirmation ? each.message == confirmed
+                                                              : each.last == decision.last;
+    if (counts && each.to == decision.from && each.round == decision.round &&
+        each.fate == Fate::untold && each.at <= decision.at) {
+      in_time.insert(each.from);
+    }
+  }
+  return decision.replies_needed > 0 && in_time.size() >= decision.replies_needed;
+}
+
+/// Splits the line of the replies into those that `decision` needs, and the others. Chance decides
+/// which replies come first, and whether a leader's own copy comes in time. So the words name no
+/// node, and hold for every order.
+void split_replies(std::vector<StepsText::Line>& lines, std::size_t at, const SceneRow& replies,
+                   StepsText::Line& first, const Claim& decision) {
+  const std::size_t needed = decision.replies_needed;
+  const std::size_t others = replies.from.size() - needed;
+  lines[at].remark.insert(
+      0, fmt::format("any {} of {} suffice{}; ", majority(decision.voters), decision.voters,
+                     needed < majority(decision.voters) ? ", and it counts as one" : ""));
+  if (others == 0) {
+    return;
+  }
+  StepsText::Line rest{"the other " + (others == 1 ? "one" : std::to_string(others)) +
+                           first.nodes.substr(first.nodes.find(" → ")),
+                       first.name,
+                       std::string{replies.claims.front().on_disk ? "on disk; " : ""} +
+                           "may come later: a majority is enough"};
+  first.nodes.insert(0, needed == 1 ? "the first of " : fmt::format("first {} of ", needed));
+  const auto next = lines.begin() + static_cast<std::ptrdiff_t>(at) + 1;
+  const auto answer = std::find_if(next, lines.end(), [&decision](const StepsText::Line& each) {
+    return decision.fact != Fact::wins && each.nodes.ends_with("→ client");
+  });
+  lines.insert(answer == lines.end() ? next : answer + 1, std::move(rest));
+}
+
 }  // namespace
 
 std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width) {
@@ -250,12 +294,22 @@ std::string StepsText::with_roles(std::string_view sentence, const Scene& scene)
 }
 
 std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) const {
+  const std::vector<SceneRow> rows = rows_without_facts(scene);
   std::vector<Line> lines;
-  for (const SceneRow& row : rows_without_facts(scene)) {
+  for (const SceneRow& row : rows) {
     const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.receiver);
     lines.push_back({names_of(row.from, row.sender) + to,
                      row.name + (row.attempt == 0 ? "" : fmt::format(" (try {})", row.attempt)),
                      with_roles(row.remark, scene)});
+  }
+  for (std::size_t at = rows.size();
+       at-- > 0;) {  // backwards, so that earlier lines keep their place
+    const Claim& decision = rows[at].claims.front();
+    const auto replies =
+        std::ranges::find_if(rows, [&](const SceneRow& row) { return has_quorum(row, decision); });
+    if (const auto index = static_cast<std::size_t>(replies - rows.begin()); index < at) {
+      split_replies(lines, at, *replies, lines[index], decision);
+    }
   }
   return lines;
 }

@@ -26,8 +26,8 @@ std::string terminal_text(const Scene& scene, std::size_t width = 0);
 std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width);
 
 /// Formats the scenes of one run so that another run of the same operations gives the same text.
-/// The text has no times or IDs, names nodes by their roles, and joins replies in one row,
-/// regardless of their order. Resent messages are neither shown nor counted in the cost.
+/// The text has no times or IDs, and names nodes by their roles. It says how many replies a
+/// majority needs, but not which came first. Resent messages appear only in the cost.
 ///
 /// The first leader or coordinator is A. The other nodes are B, C … in the order of their numbers.
 class StepsText {

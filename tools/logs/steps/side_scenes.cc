@@ -103,7 +103,7 @@ void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   } else if (step.id == Event::pre_candidate || step.id == Event::candidate) {
     add_candidacy(step);
   } else if (step.id == Event::leader && !log.facts().is_leaderless) {
-    add_victory(step, log.facts());
+    add_victory(step, log);
   } else if (step.id == Event::started || step.id == Event::start) {
     sent_.clear();  // messages to the restarted node must not be hidden as resends
   } else if (step.phase == 3 && step.duty == Duty::decides && open_ && !operation_runs) {
@@ -151,13 +151,12 @@ void SideScenes::add_candidacy(const Step& step) {
   }
 }
 
-void SideScenes::add_victory(const Step& step, const RunFacts& run) {
+void SideScenes::add_victory(const Step& step, const RunLog& log) {
   if (step.phase == 5) {
     terms_[number_in(step, "term")].is_over = true;
   }
-  if (open_ && run.logs_steps) {
-    add(claim_of(Fact::wins, step, step.phase == 5 ? Role::candidate : Role::proposer),
-        StepTopic::election);
+  if (open_ && log.facts().logs_steps) {
+    add(claim_of_victory(step, log.cluster(), open_->at), StepTopic::election);
   }
 }
 

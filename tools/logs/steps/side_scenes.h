@@ -64,7 +64,7 @@ class SideScenes {
   void add(Claim claim, StepTopic topic);
   void add_dead_voters(const Step& step, const RunLog& log);
   void add_candidacy(const Step& step);
-  void add_victory(const Step& step, const RunFacts& run);
+  void add_victory(const Step& step, const RunLog& log);
   void add_doubt(const Step& step);
 
   std::optional<Scene> open_;
