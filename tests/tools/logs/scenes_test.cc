@@ -229,6 +229,18 @@ BOOST_AUTO_TEST_CASE(the_steps_file_shows_that_a_read_and_an_election_need_only_
   BOOST_TEST(times_in(text, "  the other 2 → ") == 2, text);
 }
 
+BOOST_AUTO_TEST_CASE(the_terminal_and_the_steps_file_count_repeated_requests_and_replies) {
+  Lines lines = paxos_write(3, {1, 2}, {3});
+  for (const int node : {2, 3}) {
+    add_message(lines, 1, node, "accept slot=2");
+    add_message(lines, node, 1, "accepted first=2 last=2");
+  }
+  const std::string cost =
+      "  cost: 8 messages between replicas, 3 syncs\n        including 4 messages sent again\n";
+  BOOST_TEST(narrated(lines).ends_with(cost), narrated(lines));
+  BOOST_TEST(steps_file_of(lines).ends_with(cost), steps_file_of(lines));
+}
+
 // The list with five members applies from slot 20 on. A lagging node then logs the older list with
 // three members, which must apply only to the slots before 20.
 BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -44,6 +45,7 @@ class ClaimFinder {
     Micros begin = attempt.begin->at;
     NodeSet agreed{};  // the nodes whose agreement the leader had before the decision
     NodeSet asked{};
+    std::map<std::uint32_t, std::uint32_t> arrived{};  // how many requests each node has received
     NodeSet answered{};
     Micros asked_at = 0;     // when the leader's first message left
     Micros answered_at = 0;  // when the last node of `answered` replied

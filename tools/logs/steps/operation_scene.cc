@@ -226,9 +226,9 @@ Scene OperationScene::make() && {
   find_roles(steps_.log.cluster(), scene_);
   for (const SceneRow& row : rows_of(scene_)) {
     scene_.messages += row.messages;
-    scene_.is_usual = scene_.is_usual && row.resent == 0;
+    scene_.resent += row.resent;
   }
-  scene_.is_usual = scene_.is_usual && scene_.has_cost;
+  scene_.is_usual = scene_.is_usual && scene_.has_cost && scene_.resent == 0;
   return std::move(scene_);
 }
 

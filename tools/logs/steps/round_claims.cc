@@ -84,17 +84,16 @@ void ClaimFinder::add_round(Round& round) {
   set_quorum(claim, voters, steps_.log.timeline(), round.begin);
 }
 
-/// Adds the leader's `accept` or `append_entries` messages. A resend after the decision is added
-/// only if it goes to the replica that must still answer the client.
+/// Adds the leader's `accept` or `append_entries` messages, with all resends.
 void ClaimFinder::add_requests(Round& round) {
   const Micros until = round.decision == nullptr ? steps_.at_server.end : round.decision->at;
   round.asked_at = round.last_at = round.begin;
   for (const Message& message : messages_) {
     const bool asks =
         message.kind == MessageKind::accept || message.kind == MessageKind::append_entries;
-    if (asks && message.round == round_ && message.indexes.has(round.index) &&
-        (round.asked.insert(message.to).second || message.sent_at() <= until ||
-         is_waiting(message.to, message.sent_at()))) {
+    if (asks && message.round == round_ && message.indexes.has(round.index)) {
+      round.asked.insert(message.to);
+      round.arrived[message.to] += message.arrived_at ? 1 : 0;
       add(claim_of(message));
       round.asked_at = round.asked_at == round.begin ? message.sent_at() : round.asked_at;
       round.last_at = std::min(message.sent_at(), until);
@@ -137,13 +136,16 @@ bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
 }
 
 /// Adds each replica's first reply to arrive. Replies that the decision did not wait for are shown
-/// after the client's answer.
+/// after the client's answer. The cost counts a reply for each copy of the request that arrived;
+/// further replies answer heartbeats or later entries.
 void ClaimFinder::add_replies(Round& round) {
   std::map<std::uint32_t, const Message*> replies;
+  std::map<std::uint32_t, std::uint32_t> copies;
   for (const Message& message : messages_) {
     const bool agrees =
         message.kind == MessageKind::accepted || message.kind == MessageKind::appended;
     if (agrees && message.round == round_ && message.indexes.has(round.index)) {
+      ++copies[message.from];
       const Message*& best = replies.try_emplace(message.from, &message).first->second;
       best = message.arrived_at.value_or(INT64_MAX) < best->arrived_at.value_or(INT64_MAX)
                  ? &message
@@ -156,6 +158,7 @@ void ClaimFinder::add_replies(Round& round) {
     round.answered_at = std::max(round.answered_at, reply->sent_at());
     Claim& claim = add(claim_of(*reply));
     claim.first = claim.last = round.index;
+    claim.cost = std::clamp(round.arrived[node], 1U, copies[node]);
     claim.on_disk =
         count_sync(node, {round.begin, reply->sent_at()}) != nullptr && run_.has_disks();
     if (!reply->arrived_at) {

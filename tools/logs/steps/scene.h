@@ -108,7 +108,7 @@ struct Claim {
   std::optional<std::string> value{};  // the value that a client has read
 
   std::optional<Micros> shown_at{};  // sorts the claim within its scene instead of `at`, if set
-  std::uint32_t cost = 0;            // how many messages the claim adds to the scene's cost
+  std::uint32_t cost = 0;            // how many copies of the message count in the scene's cost
 };
 
 /// One printed row of a scene. A row joins claims that have the same words: messages from one node
@@ -163,6 +163,7 @@ struct Scene {
   bool is_usual = false;
   bool has_cost = false;       // `messages` and `syncs` are valid, because the logs have all steps
   std::uint32_t messages = 0;  // how many messages between replicas the operation caused
+  std::uint32_t resent = 0;    // how many of them were copies of a request or of a reply
   std::uint32_t syncs = 0;
 
   bool has_rows() const { return kind == Kind::operation || kind == Kind::messages; }

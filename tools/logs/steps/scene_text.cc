@@ -37,10 +37,15 @@ std::string counted(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
-/// Returns a line such as "cost: 8 messages between replicas, 5 syncs".
-std::string cost_line(std::uint32_t messages, std::uint32_t syncs) {
-  return fmt::format("  cost: {} between replicas, {}\n", counted(messages, "message"),
-                     counted(syncs, "sync"));
+/// Returns a line such as "cost: 8 messages between replicas, 5 syncs", if the logs prove the cost.
+std::string cost_text(const Scene& scene) {
+  const std::string cost =
+      fmt::format("  cost: {} between replicas, {}\n", counted(scene.messages, "message"),
+                  counted(scene.syncs, "sync"));
+  return !scene.has_cost     ? ""
+         : scene.resent == 0 ? cost
+                             : fmt::format("{}        including {} sent again\n", cost,
+                                           counted(scene.resent, "message"));
 }
 
 std::string numbers_of(const NodeSet& nodes, std::uint32_t phase) {
@@ -211,8 +216,7 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
       text += terminal_row(row, scene.phase, columns);
     }
   }
-  text += left_out_line(scene);
-  return scene.has_cost && scene.phase > 2 ? text + cost_line(scene.messages, scene.syncs) : text;
+  return text + left_out_line(scene) + (scene.phase > 2 ? cost_text(scene) : "");
 }
 
 // --- steps.txt -----------------------------------------------------------------------------------
@@ -336,17 +340,7 @@ std::string StepsText::text_of_rows(const Scene& scene) const {
         line.name.starts_with("VALUE ") ? "  " + head + "\n" : wrapped("  ", head, 4, columns_max);
     text += line.remark.empty() ? "" : wrapped("      ", line.remark, 6, columns_max);
   }
-  text += left_out_line(scene);
-  std::uint32_t without_copies = 0;
-  for (const SceneRow& row : rows_of(scene)) {
-    // A row without a receiver holds the messages with which blocked participants of 2PC ask each
-    // other for the decision. Their number differs from run to run, so the cost is left out.
-    if (row.to.empty() && row.messages > 0) {
-      return text;
-    }
-    without_copies += row.messages - row.resent;
-  }
-  return scene.has_cost ? text + cost_line(without_copies, scene.syncs) : text;
+  return text + left_out_line(scene) + cost_text(scene);
 }
 
 std::string StepsText::of(const Scene& scene) {

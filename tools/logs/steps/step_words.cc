@@ -337,6 +337,7 @@ SceneRow row_of(const Claim& claim, const Scene& scene) {
                .round = scene.kind == Scene::Kind::operation ? claim.round : "",
                .is_late = claim.fate == Fate::late,
                .messages = claim.cost,
+               .resent = std::max(claim.cost, 1U) - 1,
                .claims = {claim}};
   if (claim.fate == Fate::lost) {
     row.remark = "it has not arrived";
