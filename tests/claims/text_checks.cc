@@ -93,23 +93,31 @@ bool TextCheck::has_position(std::string_view text,
 }
 
 bool TextCheck::is_on_disk(const Line& line) const {
-  constexpr std::string_view decision = "the decision to commit ";
-  const bool decides = line.text.starts_with(decision);
-  const Record kind = truth_.phase != 3 ? Record::entry
-                      : decides         ? Record::decided
-                                        : Record::prepared;
-  return !truth_.is_diskless &&
-         has_position(line.text.substr(decides ? decision.size() : 0),
-                      [&](const LogPosition& position) {
-                        // A replica that has applied the position may have it only in a snapshot.
-                        const auto has_applied = [&](const NodeState& state) {
-                          return state.applied >= position.first;
-                        };
-                        return truth_.has_written(line.node, kind, position, line.when.end)
-                                   ? truth_.has_on_disk(line.node, kind, position, line.when.end)
-                                   : truth_.phase != 3 &&
-                                         truth_.was(line.node, {0, line.when.end}, has_applied);
-                      });
+  const std::string_view last_word = line.text.substr(line.text.rfind(' ') + 1);
+  if (line.text.starts_with("its promise for ballot ")) {
+    return truth_.has_on_disk(line.node, Record::vote, {0, std::string{last_word}}, line.when.end);
+  }
+  for (const std::string_view decision : {"the decision to commit ", "the decision to abort "}) {
+    if (line.text.starts_with(decision)) {
+      return has_position(line.text.substr(decision.size()), [&](const LogPosition& position) {
+        const auto has = [&](Record kind) {
+          return truth_.has_on_disk(line.node, kind, position, line.when.end);
+        };
+        return decision.contains("abort") ? has(Record::aborted)
+                                          : has(Record::decided) || has(Record::committed);
+      });
+    }
+  }
+  const Record kind = truth_.phase == 3 ? Record::prepared : Record::entry;
+  return !truth_.is_diskless && has_position(line.text, [&](const LogPosition& position) {
+    // A replica that has applied the position may have it only in a snapshot.
+    const auto has_applied = [&](const NodeState& state) {
+      return state.applied >= position.first;
+    };
+    return truth_.has_written(line.node, kind, position, line.when.end)
+               ? truth_.has_on_disk(line.node, kind, position, line.when.end)
+               : truth_.phase != 3 && truth_.was(line.node, {0, line.when.end}, has_applied);
+  });
 }
 
 /// A forward or a read's query can wait for others, so it leaves later than its line says.

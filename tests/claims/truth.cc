@@ -199,6 +199,9 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
 }
 
 Facts facts_of_paxos(ByteView record, Micros at, Truth& truth) {
+  if (const auto promised = paxos::unpack<paxos::Promised>(record)) {
+    return {{Record::vote, {0, to_text(promised->ballot)}}};
+  }
   const auto accept = paxos::unpack_with_body<paxos::Accept>(record);
   return accept ? Facts{{Record::entry, position_of(accept->first, accept->second, at, truth)}}
                 : Facts{};

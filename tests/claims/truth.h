@@ -73,7 +73,7 @@ struct Proposal {
 };
 
 enum class Record : std::uint8_t { entry, vote, prepared, decided, committed, aborted };
-/// The position of a vote is its candidate and term.
+/// The position of a vote is its candidate and term, or in Paxos 0 and the promised ballot.
 using RecordOfNode = std::tuple<std::uint32_t, Record, LogPosition>;
 
 /// An operation as its client has seen it.

@@ -40,6 +40,7 @@ def test_a_run_leaves_what_each_server_did_for_a_write(box, phase):
     assert nodes_of(text, "apply    PUT colour deep blue.*") == nodes
     assert nodes_of(text, "on disk  PUT colour deep blue.*") == (
         [] if phase <= 2 else [node for node in nodes if phase > 3 or node != lead])
+    assert nodes_of(text, "on disk  the decision to commit PUT colour deep blue") == (nodes if phase == 3 else [])
     assert nodes_of(text, "answer   GET colour: VALUE deep blue, after .* ms") == [lead]
     assert nodes_of(text, "refuse   a malformed packet .*") == [lead]
     assert nodes_of(text, "down     stopped") == nodes

@@ -56,11 +56,11 @@ const Fields raft_write{typed,
 }  // namespace
 
 // The `apply` line has no verb and key, as in release 0.7.0.
-BOOST_AUTO_TEST_CASE(a_write_has_each_replicas_part_but_no_heartbeats_resends_or_totals) {
+BOOST_AUTO_TEST_CASE(a_write_has_each_replicas_part_and_counts_resends_but_has_no_heartbeats) {
   BOOST_TEST(text_of(5, raft_write) ==
              "node 1  request  PUT k blue, from 10.0.0.1:5 over TCP\n"
              "node 1  propose  PUT k blue, at index 2\n"
-             "node 1  send     append_entries to 2 3: index 2, term 1\n"
+             "node 1  send     append_entries to 2 3: index 2, term 1 (1 sent again)\n"
              "node 2  on disk  PUT k blue, at index 2\n"
              "node 2  send     appended to 1: index 2, term 1\n"
              "node 1  on disk  PUT k blue, at index 2\n"
@@ -90,6 +90,28 @@ BOOST_AUTO_TEST_CASE(a_record_is_on_disk_only_after_a_sync) {
   Fields fields = raft_write;
   std::erase(fields, "node=2 event=sync records=1");
   BOOST_TEST(text_of(5, fields).contains("node 2  store    PUT k blue"));
+}
+
+BOOST_AUTO_TEST_CASE(a_participant_has_the_decision_on_disk_when_it_acknowledges_it) {
+  const std::string vote = "node=2 event=send to=1 name=vote txns=1.1.1 says=yes";
+  const std::string text =
+      text_of(3, {typed, "node=1 " + asked, "node=1 event=begin op=c.1 txn=1.1.1",
+                  "node=2 event=prepare op=c.1 txn=1.1.1", "node=2 event=sync", vote,
+                  "node=2 event=commit op=c.1 txn=1.1.1", vote, "node=2 event=sync",
+                  "node=2 event=send to=1 name=ack txns=1.1.1"});
+  BOOST_TEST(text.ends_with("node 2  on disk  PUT k blue, in transaction 1.1.1\n"
+                            "node 2  send     vote yes to 1: transaction 1.1.1 (1 sent again)\n"
+                            "node 2  apply    PUT k blue\n"
+                            "node 2  on disk  the decision to commit PUT k blue\n"
+                            "node 2  send     ack to 1: transaction 1.1.1\n"),
+             text);
+}
+
+BOOST_AUTO_TEST_CASE(without_a_leader_the_sync_of_a_promise_has_a_line) {
+  const std::string text = text_of(
+      4, {R"(node=2 event=started choices="leader none")", "node=2 event=promise ballot=3.1.1",
+          "node=2 event=sync", "node=2 event=send to=1 name=promise ballot=3.1.1"});
+  BOOST_TEST(text.contains("node 2  on disk  its promise for ballot 3.1.1\n"), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_write_of_one_server_is_applied_once) {

@@ -23,7 +23,7 @@ namespace kv::logs {
 namespace {
 
 /// A line is held back this long, because a later log line can add to it or come before it.
-constexpr Micros held_for = 1'000'000;
+constexpr Micros held_for = SideScenes::copy_within;
 /// A replica has caught up if it applies a write this long after the first replica.
 constexpr Micros behind_min = 250'000;
 /// A record that its node has not confirmed within this time is forgotten.
@@ -47,6 +47,7 @@ class ServerText {
     std::string text;
     NodeSet to{};  // the receivers of a message
     std::string details{};
+    std::uint32_t resent = 0;  // how many copies of the message followed
   };
   using Lines = std::multimap<Micros, Line>;
   struct Told {  // the latest line with the same words
@@ -70,6 +71,7 @@ class ServerText {
     std::string round;
     std::uint64_t index = 0;
     std::string text;
+    MessageKind reply = MessageKind::accepted;  // the message that waits for the record's sync
   };
   struct Node {
     bool runs = false;
@@ -138,7 +140,7 @@ void ServerText::learn(const Step& step) {
 
 // --- lines ---------------------------------------------------------------------------------------
 
-/// Leaves out the repetition of a line that is `about` the same thing, and joins the messages of a
+/// Only counts the repetition of a line that is `about` the same thing, and joins the messages of a
 /// broadcast in one line.
 void ServerText::add_once(const Step& step, Line line, std::string_view about, std::uint32_t to) {
   if (told_.size() >= SideScenes::remembered_max) {
@@ -153,6 +155,8 @@ void ServerText::add_once(const Step& step, Line line, std::string_view about, s
       told.line = lines_.emplace(told.line_at = step.at, std::move(line));
     }
     told.line->second.to.insert(to);
+  } else if (to != 0 && !line.details.empty() && step.at - told.line_at < held_for) {
+    ++told.line->second.resent;
   }
 }
 
@@ -163,10 +167,11 @@ void ServerText::print_until(Micros until) {
     const std::tm utc = fmt::gmtime(static_cast<std::time_t>(at / 1'000'000));
     const auto print = [this, &utc, ms = at / 1000 % 1000](const Line& each) {
       const bool is_message = !each.to.empty() && !each.to.contains(0);
-      take_(fmt::format("{:%T}.{:03}  {:<6}  {:<7}  {}{}{}{}\n", utc, ms,
+      take_(fmt::format("{:%T}.{:03}  {:<6}  {:<7}  {}{}{}{}{}\n", utc, ms,
                         each.node == 0 ? "all" : node_text(each.node), each.word, each.text,
                         is_message ? " to " + joined(each.to, " ") : "",
-                        each.details.empty() ? "" : ": ", each.details));
+                        each.details.empty() ? "" : ": ", each.details,
+                        each.resent == 0 ? "" : fmt::format(" ({} sent again)", each.resent)));
     };
     if (is_whole_ && std::exchange(day_, at / day) != at / day) {
       print({0, "log", std::string{phase_words(log_.facts().phase).title}});
@@ -396,8 +401,12 @@ void ServerText::describe_write(const Step& step) {
   } else if (step.duty == Duty::agrees && step.from == step.node) {
     const IndexSet indexes = indexes_in(step);
     describe_records(step, [&](const Record& each) {
-      return each.round == step.round && indexes.has(each.index);
+      return each.round == step.round &&
+             (indexes.has(each.index) || each.reply == MessageKind::promise);
     });
+  } else if (step.id == Event::promise && log_.facts().is_leaderless) {  // part of a write's cost
+    records.push_back({step.at, step.round, 0, "its promise for ballot " + escaped(step.round),
+                       MessageKind::promise});
   } else if (step.duty == Duty::applies && step.phase != 3) {
     describe_apply(step);
   } else if (step.duty == Duty::stores || step.duty == Duty::decides ||
@@ -405,8 +414,9 @@ void ServerText::describe_write(const Step& step) {
     for (const auto* const attempt : finder_.attempts_of(step)) {
       const std::string name = title(attempt->named);
       if (step.duty == Duty::stores) {
-        records.push_back(
-            {step.at, step.round, attempt->index, name + position_suffix(step, attempt->index)});
+        records.push_back({step.at, step.round, attempt->index,
+                           name + position_suffix(step, attempt->index),
+                           step.phase == 3 ? MessageKind::vote_yes : MessageKind::accepted});
       } else if (step.duty == Duty::decides) {
         add(step, "decide",
             name + (step.phase == 4   ? ": chosen, a majority has accepted"
@@ -418,10 +428,14 @@ void ServerText::describe_write(const Step& step) {
                  step.round);
       } else {
         add(step, step.id == Event::abort ? "discard" : "apply", name);
+        records.push_back({step.at, step.round, 0,
+                           fmt::format("the decision to {} {}", step.event, name),
+                           MessageKind::ack});
       }
       if (step.phase == 3 && step.duty == Duty::decides && !aborts) {
         add(step, "apply", name + ", and keeps the key locked");
-        records.push_back({step.at, step.round, 0, "the decision to commit " + name});
+        records.push_back(
+            {step.at, step.round, 0, "the decision to commit " + name, MessageKind::commit});
       }
     }
   }
@@ -470,11 +484,11 @@ void ServerText::describe_message(const Step& step, const Message& message) {
       (log_.cluster().is_stopping() && message.topic != StepTopic::operation)) {
     return;
   }
-  const bool confirms =
-      is(accepted, appended, vote_yes, commit) && describe_records(step, [&](const Record& each) {
-        return each.round == message.round && (step.phase == 3 || message.indexes.has(each.index));
-      });
-  if (confirms || !is(accepted, appended)) {  // the others answer heartbeats, or are resent
+  const bool confirms = describe_records(step, [&](const Record& each) {
+    return each.reply == (is(appended) ? accepted : message.kind) && each.round == message.round &&
+           (each.index == 0 || message.indexes.has(each.index));
+  });
+  if (confirms || !is(appended)) {  // the others answer heartbeats
     const Claim claim = claim_of(message);
     const Scene scene{.phase = step.phase};
     add_once(step,
