@@ -5,6 +5,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/utf8.h"
+
 namespace kv::logs {
 BOOST_AUTO_TEST_SUITE(tools_server_text)
 namespace {
@@ -112,6 +114,16 @@ BOOST_AUTO_TEST_CASE(without_a_leader_the_sync_of_a_promise_has_a_line) {
       4, {R"(node=2 event=started choices="leader none")", "node=2 event=promise ballot=3.1.1",
           "node=2 event=sync", "node=2 event=send to=1 name=promise ballot=3.1.1"});
   BOOST_TEST(text.contains("node 2  on disk  its promise for ballot 3.1.1\n"), text);
+}
+
+BOOST_AUTO_TEST_CASE(a_refusal_has_the_reason_that_its_server_has_logged) {
+  const std::string text = text_of(
+      3, {"node=1 " + asked, "node=2 event=send to=1 name=vote txns=1.1.1 says=busy",
+          R"(node=1 event=answer op=c.1 verb=put result=unavailable us=100 why="2 is\ndown")",
+          R"(node=1 event=malformed why="no verb")"});
+  BOOST_TEST(text.contains("transaction 1.1.1; another write has locked the key\n"), text);
+  BOOST_TEST(text.contains("UNAVAILABLE, after 0.10 ms: " + escaped("2 is\ndown") + "\n"), text);
+  BOOST_TEST(text.contains("a malformed packet: no verb\n"), text);
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_write_of_one_server_is_applied_once) {

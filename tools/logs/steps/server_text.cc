@@ -29,6 +29,12 @@ constexpr Micros behind_min = 250'000;
 /// A record that its node has not confirmed within this time is forgotten.
 constexpr Micros record_timeout = 60'000'000;
 
+/// Returns ": " and the reason that the line gives, or nothing if it gives none.
+std::string reason_suffix(const Step& step) {
+  const std::string why = escaped(text_in(step.rest, "why"));
+  return why.empty() ? "" : ": " + why;
+}
+
 class ServerText {
  public:
   /// If `is_whole`, the text names the phase and the date, first and after each midnight.
@@ -353,7 +359,7 @@ void ServerText::describe_request(const Step& step) {
   } else if (step.id == Event::malformed || text("malformed") == "yes") {
     add(step, "refuse",
         "a malformed packet" + (text("bytes").empty() ? "" : " of " + text("bytes") + " bytes") +
-            (text("from").empty() ? "" : ", from " + text("from")));
+            (text("from").empty() ? "" : ", from " + text("from")) + reason_suffix(step));
   } else if (step.id == Event::forwarded || step.id == Event::read_query) {
     add_once(
         step,
@@ -382,7 +388,8 @@ void ServerText::describe_answer(const Step& step) {
   const auto took = number_of(field_of(step, "us"));
   add(step, "answer",
       fmt::format("{}: {}", title(step), result) +
-          (took ? fmt::format(", after {:.2f} ms", static_cast<double>(*took) * 1e-3) : ""));
+          (took ? fmt::format(", after {:.2f} ms", static_cast<double>(*took) * 1e-3) : "") +
+          reason_suffix(step));
 }
 
 void ServerText::describe_write(const Step& step) {
@@ -491,12 +498,14 @@ void ServerText::describe_message(const Step& step, const Message& message) {
   if (confirms || !is(appended)) {  // the others answer heartbeats
     const Claim claim = claim_of(message);
     const Scene scene{.phase = step.phase};
+    const SceneRow row = row_of(claim, scene);
+    const bool has_reason = claim.reason != Reason::unknown && !row.remark.empty();
     add_once(step,
              {step.node,
               "send",
-              escaped(row_of(claim, scene).name),
+              escaped(row.name),
               {},
-              escaped(position_text(claim, scene))},
+              escaped(position_text(claim, scene)) + (has_reason ? "; " + row.remark : "")},
              "", message.to);
   }
 }
