@@ -105,7 +105,7 @@ sim::Scenario scenario_of(std::uint32_t phase, const Features& features, std::ui
 
 std::vector<logs::Scene> scenes_in(const std::vector<logs::TimedLine>& lines) {
   std::vector<logs::Scene> scenes;
-  read_scenes(lines, logs::SceneReader{true},
+  read_scenes(lines, logs::SceneReader{SIZE_MAX},
               [&](const logs::Scene& scene) { scenes.push_back(scene); });
   return scenes;
 }

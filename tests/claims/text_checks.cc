@@ -159,6 +159,10 @@ const char* TextCheck::broken_by(const Line& line) const {
   if (line.word == "send") {
     return unless(is_sent(line), "what_the_text_sends_was_sent");
   }
+  if (line.word == "read" && line.text.ends_with(" still leads")) {
+    return unless(truth_.was(line.node, {0, line.when.end}, std::mem_fn(&NodeState::leads)),
+                  "who_is_confirmed_in_the_text_has_led");
+  }
   if (line.word == "leader") {
     const std::size_t begin = line.text.find(' ', line.text.find(' ') + 1) + 1;
     const std::string round{line.text.substr(begin, line.text.find(',') - begin)};

@@ -44,9 +44,11 @@ def test_a_run_leaves_what_each_server_did_for_a_write(box, phase):
     assert nodes_of(text, "answer   GET colour: VALUE deep blue, after .* ms") == [lead]
     assert nodes_of(text, "refuse   a malformed packet .*") == [lead]
     assert nodes_of(text, "down     stopped") == nodes
-    assert not re.search("heartbeat|totals|  gap  ", text)
+    assert not re.search("totals|  gap  ", text)
     assert not any("blue" in line for line in run.server_lines())
     write = text[text.index("request  PUT"):text.index("request  GET")]
+    assert nodes_of(text, "read     GET colour: from its own memory; .*") == [lead]
+    assert "heartbeat" not in write
     assert write.count("\n") <= {1: 3, 2: 4}.get(phase, 30)
 
 

@@ -241,7 +241,7 @@ Result<> leave_server_text(const Plan& plan) {
     files.push_back(std::move(clients));
   }
   const std::string path = fmt::format("{}/{}", plan.dir, logs::server_file_name);
-  const auto lines = logs::lines_in(files, logs::Event::receive);
+  const auto lines = logs::lines_in(files);
   if (!lines) {
     return Error{path + " is not written: " + lines.error().message};
   }

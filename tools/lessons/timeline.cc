@@ -116,7 +116,7 @@ Timeline::Timeline(const LessonRun& run, std::uint32_t phase)
     : run_(run), common_{.phase = phase, .title = {}} {
   // In a scene of messages, each row names its slot or index. Phase 3's rows need no such name.
   common_.kind = phase > 3 ? logs::Scene::Kind::messages : logs::Scene::Kind::operation;
-  read_scenes(run.lines, logs::SceneReader{/*shows_all=*/true},
+  read_scenes(run.lines, logs::SceneReader{/*free_lines=*/SIZE_MAX},
               [this](const logs::Scene& scene) { add_scene(scene); });
   add_messages();
   std::ranges::stable_sort(rows_, {}, [](const NamedRow& each) {

@@ -24,11 +24,11 @@ std::vector<TimedLine> lines_of(int phase, const Fields& fields) {
   return lines;
 }
 
-/// Returns the text without its heading and its times.
-std::string text_of(int phase, const Fields& fields) {
+/// Returns the text without its times: either only its headings, or the other lines.
+std::string text_of(int phase, const Fields& fields, bool headings = false) {
   std::string text;
-  make_server_text(lines_of(phase, fields), [&text](const std::string& line) {
-    text += !line.contains("  all     log  ") ? line.substr(14) : "";
+  make_server_text(lines_of(phase, fields), [&](const std::string& line) {
+    text += line.contains("  all     log  ") == headings ? line.substr(14) : "";
   });
   return text;
 }
@@ -126,6 +126,79 @@ BOOST_AUTO_TEST_CASE(a_refusal_has_the_reason_that_its_server_has_logged) {
   BOOST_TEST(text.contains("a malformed packet: no verb\n"), text);
 }
 
+BOOST_AUTO_TEST_CASE(a_read_at_a_follower_shows_how_the_leader_was_confirmed) {
+  BOOST_TEST(text_of(5, {"node=1 event=leader term=1 votes=2 members=1,2,3",
+                         "node=2 event=request op=c.1 verb=get key=k",
+                         "node=2 event=read_query op=c.1 to=1",
+                         "node=2 event=send msg=1 to=1 name=read_query",
+                         "node=1 event=receive msg=1 from=2 name=read_query",
+                         "node=1 event=send msg=2 to=2 name=heartbeat term=1 round=9",
+                         "node=1 event=send msg=3 to=3 name=heartbeat term=1 round=9",
+                         "node=1 event=receive msg=4 from=3 name=appended match=1 term=1 round=9",
+                         "node=1 event=send msg=5 to=2 name=read_grant index=1",
+                         "node=2 event=receive msg=5 from=1 name=read_grant index=1",
+                         "node=2 event=read_grant op=c.1 from=1",
+                         "node=2 event=answer op=c.1 verb=get result=not_found",
+                         "node=1 event=send msg=6 to=2 name=heartbeat term=1 round=10"}) ==
+             "node 1  leader   wins term 1, with 2 votes\n"
+             "node 2  request  GET k\n"
+             "node 2  send     read_query to 1: GET k\n"
+             "node 1  send     heartbeat to 2 3: am I still the leader?\n"
+             "node 1  receive  confirmed from 3\n"
+             "node 2  receive  read_grant from 1: GET k\n"
+             "node 2  read     GET k: from its own memory; a majority has confirmed that node 1 "
+             "still leads, and it has applied as much as that node\n"
+             "node 2  answer   GET k: NOT_FOUND\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_read_without_messages_says_why_it_needs_none) {
+  const Fields read{"node=1 event=request op=c.1 verb=get key=k",
+                    "node=1 event=answer op=c.1 verb=get result=not_found"};
+  BOOST_TEST(text_of(1, read).contains("read     GET k: from its own memory; no other copy"));
+  BOOST_TEST(text_of(3, read).contains("; it has voted on every write"));
+  BOOST_TEST(text_of(5, read).contains("; this text lacks its confirmation"));
+}
+
+BOOST_AUTO_TEST_CASE(each_run_has_a_heading_with_its_own_letters) {
+  Fields fields;
+  for (const int leader : {2, 3}) {
+    fields.append_range(
+        Fields{"process=cluster event=cluster_started replicas=3", "node=1 event=started",
+               "node=1 event=stopped", "node=1 event=started",
+               fmt::format("node={} event=leader term={}", leader, leader),
+               fmt::format("node=1 event=request op=c.{} verb=ping", leader),
+               fmt::format("node=1 event=answer op=c.{} verb=ping result=ok", leader)});
+  }
+  const std::string text = text_of(5, fields, true);
+  BOOST_TEST(text.starts_with("all     log      ==== Run 1 of 2 ==== Phase 5"), text);
+  BOOST_TEST(text.find("A is node 2, B is node 1, C is node 3.") < text.find("Run 2 of 2"), text);
+  BOOST_TEST(text.substr(text.find("Run 2")).contains("A is node 3, B is node 1, C is node 2."),
+             text);
+}
+
+BOOST_AUTO_TEST_CASE(a_server_that_starts_while_no_other_runs_begins_a_new_run) {
+  const std::string text =
+      text_of(1, {"event=started", "event=stopped", "event=started", "event=started"}, true);
+  BOOST_TEST(text.contains("Run 3 of 3"), text);
+}
+
+BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_unless_they_touch_an_operation) {
+  const std::string dies = " event=role_died role=acceptor by=chance";
+  const std::string born = " event=role_born role=acceptor";
+  Fields fields;
+  for (int i = 0; i < 10; ++i) {
+    fields.append_range(Fields{"node=2" + dies, "node=2" + born});
+  }
+  fields.append_range(
+      Fields{"node=3" + dies, "node=1 " + asked, "node=1 " + answered, "node=3" + born});
+  const std::string text = text_of(4, fields);
+  BOOST_TEST(std::ranges::count(text, '\n') == 2 * FaultWords::random_failures_max + 6, text);
+  BOOST_TEST(text.contains("node 3  down     its acceptor failed\nnode 1  request"), text);
+  BOOST_TEST(text.ends_with("node 3  up       its acceptor restarted\n"
+                            "all     fault    meanwhile, at random: 7 acceptor failures\n"),
+             text);
+}
+
 BOOST_AUTO_TEST_CASE(a_repeated_write_of_one_server_is_applied_once) {
   const std::string text = text_of(1, {typed, asked, answered, asked, answered});
   BOOST_TEST(text.find("apply") == text.rfind("apply"), text);
@@ -178,15 +251,15 @@ BOOST_AUTO_TEST_CASE(a_key_or_value_cannot_begin_a_line_or_reach_the_terminal) {
 BOOST_AUTO_TEST_CASE(the_text_says_where_a_log_has_a_gap) {
   BOOST_TEST(text_of(5, {"node=1 event=started", "node=1 event=skips_lines of=debug",
                          "node=1 event=skipped_lines of=debug count=9",
-                         "node=1 event=dropped_lines count=3", "node=1 event=started",
-                         "node=2 event=started", "node=2 event=stopped"}) ==
+                         "node=1 event=dropped_lines count=3", "node=2 event=started",
+                         "node=1 event=started", "node=2 event=stopped"}) ==
              "node 1  up       started\n"
              "node 1  gap      begins: under load, its log skips steps\n"
              "node 1  gap      ends: its log lacks 9 lines of steps\n"
              "node 1  gap      its log has lost 3 earlier lines\n"
+             "node 2  up       started\n"
              "node 1  gap      its log file has no stop, and may lack its last lines\n"
              "node 1  up       started\n"
-             "node 2  up       started\n"
              "node 2  down     stopped\n"
              "node 1  gap      its log ends here, without a stop\n");
 }

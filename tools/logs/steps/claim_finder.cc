@@ -299,10 +299,14 @@ void ClaimFinder::add_failures() {
                          (votes && (scene_.writes || is_own || silent != nullptr));
     if (failure.is_dead_role && matters) {
       scene_.is_usual = false;
-      round_.clear();
       const Micros at = std::max(failure.when.begin, steps_.at_server.begin);
       const Micros shown_at = silent == nullptr ? at : std::max(at, silent->at - 1);
-      add(Fact::failed, at, failure.node, role).shown_at = shown_at;
+      add({.fact = Fact::failed,
+           .at = at,
+           .from = failure.node,
+           .sender = role,
+           .since = failure.when.begin,
+           .shown_at = shown_at});
     }
   }
 }

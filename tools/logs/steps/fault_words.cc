@@ -131,15 +131,12 @@ Scene scene_with(Scene::Kind kind, FaultSentence sentence) {
 }  // namespace
 
 std::vector<Scene> FaultWords::describe(const Step& step, std::span<const Change> changes,
-                                        const RunLog& log) {
-  if (step.id == Event::cluster_started) {
-    *this = {};
-  }
+                                        const RunLog& log, bool matters) {
   std::vector<Scene> out = sum_up(step.id == Event::cluster_stopping ? INT64_MAX : step.at);
   const bool is_of_role = step.id == Event::role_died || step.id == Event::role_born;
   bool is_silent = !changes.empty();
   for (const Change& change : changes) {
-    if (!is_summed_up(change, step.at, out)) {
+    if (!is_summed_up(change, step.at, matters, out)) {
       is_silent = false;
       out.push_back(scene_with(Scene::Kind::fault, sentence_about(change)));
       out.back().change = change;
@@ -167,14 +164,15 @@ std::vector<Scene> FaultWords::describe(const Step& step, std::span<const Change
 
 /// Whether this change gets no sentence of its own, and is at most counted for the summary of
 /// random failures. A role's restart gets a sentence only if its failure got one.
-bool FaultWords::is_summed_up(const Change& change, Micros at, std::vector<Scene>& out) {
+bool FaultWords::is_summed_up(const Change& change, Micros at, bool matters,
+                              std::vector<Scene>& out) {
   if (!change.is_random) {
     return false;
   }
   if (change.kind == Change::Kind::role_born) {
     return told_dead_.erase({change.node, change.role}) == 0;
   }
-  if (++random_failures_ <= random_failures_max) {
+  if (matters || ++random_failures_ <= random_failures_max) {
     told_dead_.emplace(change.node, change.role);
     return false;
   }

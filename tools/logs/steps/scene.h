@@ -107,6 +107,7 @@ struct Claim {
   std::string text{};  // depends on `fact`: a key, a thread's name, a title, or a logged reason
   std::optional<std::string> value{};  // the value that a client has read
 
+  Micros since = 0;                  // when a `failed` role died
   std::optional<Micros> shown_at{};  // sorts the claim within its scene instead of `at`, if set
   std::uint32_t cost = 0;            // how many copies of the message count in the scene's cost
 };

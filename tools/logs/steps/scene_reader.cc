@@ -301,7 +301,7 @@ void SceneReader::report_changes(const Step& step) {
 }
 
 void SceneReader::report_dropped(const Step& step) {
-  if (!shows_all_ && !passes_rate_limit(dropped_until_, step.at, burst_operations_max)) {
+  if (free_lines_ == 0 && !passes_rate_limit(dropped_until_, step.at, burst_operations_max)) {
     ++hidden_drops_;
     return;
   }
@@ -403,9 +403,10 @@ bool SceneReader::show(Open& closed, Known& known) {
   const Interval with_late{when.begin, when.end + late_answer_time};
   const std::int64_t burst = is_under_load_ ? load_operations_max : burst_operations_max;
   if ((closed.asked != 0 && log_.has_gap(closed.asked, with_late)) ||
-      (!shows_all_ && !passes_rate_limit(shown_until_, when.end, burst))) {
+      (free_lines_ == 0 && !passes_rate_limit(shown_until_, when.end, burst))) {
     return false;
   }
+  free_lines_ -= std::min(free_lines_, log_.between({when.begin, when.end + delay}).size());
   Scene scene = scene_of(closed.operation, log_);
   const bool needs_others = scene.phase > 2 && (scene.lead != 0 || !scene.has_cost);
   if (needs_others && log_.has_gap(scene.lead, with_late)) {
@@ -455,14 +456,12 @@ void SceneReader::add_scene(Scene scene) {
   scenes_.push_back(std::move(scene));
 }
 
-Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
-                                        std::optional<Event> unwanted) {
+Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files) {
   std::vector<TimedLine> lines;
   SeenLines seen;  // a client's lines are also in the run's client.log, and users keep copies
   std::size_t bytes = 0;
   const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
-    if (bytes <= finished_log_bytes_max && (!unwanted || head_of(fields_of(line)).id != unwanted) &&
-        !seen.again(line)) {
+    if (bytes <= finished_log_bytes_max && !seen.again(line)) {
       bytes += line.size();
       lines.push_back({at, std::string{line}});
     }
@@ -477,7 +476,29 @@ Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
   return lines;
 }
 
-void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,
+std::vector<RunLines> split_into_runs(std::span<const TimedLine> lines) {
+  std::vector<RunLines> runs{{lines}};
+  NodeSet running;  // 0 stands for a cluster
+  for (std::size_t i = 0; i < lines.size(); ++i) {
+    const LineHead head = head_of(fields_of(lines[i].text));
+    const bool starts = head.id == Event::started || head.id == Event::cluster_started;
+    if (starts || head.id == Event::stopped || head.id == Event::cluster_stopped) {
+      running.erase(head.node);
+    }
+    if (starts && (running.empty() || head.node == 0) && runs.back().facts.phase != 0) {
+      runs.back().lines = {runs.back().lines.begin(), lines.subspan(i).begin()};
+      runs.push_back({lines.subspan(i)});
+      running.clear();
+    }
+    if (starts) {
+      running.insert(head.node);
+    }
+    runs.back().facts.observe(head, head.rest);
+  }
+  return runs;
+}
+
+void read_scenes(std::span<const TimedLine> lines, SceneReader reader,
                  const std::function<void(const Scene&)>& take) {
   Micros taken_at = 0;
   for (const TimedLine& line : lines) {

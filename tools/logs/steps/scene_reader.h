@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,9 +44,9 @@ class SceneReader {
   /// The most operations, clients or keys that are tracked at once.
   static constexpr std::size_t open_max = 10'000;
 
-  /// If `shows_all` is true, the rate limit is off, and the reader shows every operation, however
-  /// many there are.
-  explicit SceneReader(bool shows_all = false) : shows_all_(shows_all) {}
+  /// The rate limit begins only after the scenes of operations have examined `free_lines` log
+  /// lines. With SIZE_MAX, the reader shows every operation.
+  explicit SceneReader(std::size_t free_lines = 0) : free_lines_(free_lines) {}
 
   /// Adds a line of a server, of the cluster, or of any client. Lines may come in any order.
   void add(std::string_view line) { log_.add(line); }
@@ -107,7 +108,7 @@ class SceneReader {
   void put_below_its_writes(Scene& catch_up, Micros now) const;
   void add_scene(Scene scene);
 
-  bool shows_all_;
+  std::size_t free_lines_;
   RunLog log_;
   FaultWords faults_;
   SideScenes side_;
@@ -143,12 +144,19 @@ struct TimedLine {
 };
 /// The limit on the total size of the lines that lines_in() returns.
 inline constexpr std::size_t finished_log_bytes_max = std::size_t{1024} * 1024 * 1024;
-/// Returns the lines of these logs in time order, without copies. The lines of the event
-/// `unwanted` are left out. Fails if a file can't be read, or beyond `finished_log_bytes_max`.
-Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
-                                        std::optional<Event> unwanted = {});
+/// Returns the lines of these logs in time order, without copies. Fails if a file can't be read, or
+/// beyond `finished_log_bytes_max`.
+Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files);
+
+struct RunLines {
+  std::span<const TimedLine> lines;
+  RunFacts facts{};
+};
+/// Splits logs that several runs have continued. A run begins when a cluster starts, or when a
+/// server starts by itself while no other server runs. `lines` must be in time order.
+std::vector<RunLines> split_into_runs(std::span<const TimedLine> lines);
 /// Passes the scenes of a finished run to `take`. `lines` must be in time order.
-void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,
+void read_scenes(std::span<const TimedLine> lines, SceneReader reader,
                  const std::function<void(const Scene&)>& take);
 
 }  // namespace kv::logs

@@ -47,8 +47,10 @@ class StepsText {
   /// Returns the rows of one operation, formatted as if it were the first scene of a run.
   static std::vector<Line> lines_of(const Scene& scene);
 
- private:
+  /// The letters are settled once of() has returned some text.
   std::string letter_of(std::uint32_t node) const;
+
+ private:
   std::string names_of(const NodeSet& nodes, Role role) const;
   std::string names_in_sentence(const NodeSet& nodes, const Scene& scene) const;
   std::string with_roles(std::string_view sentence, const Scene& scene) const;

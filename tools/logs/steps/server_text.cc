@@ -17,6 +17,7 @@
 #include "common/wire/log_events.h"
 #include "tools/logs/model/operation_finder.h"
 #include "tools/logs/steps/link_words.h"
+#include "tools/logs/steps/scene_notes.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::logs {
@@ -41,8 +42,10 @@ class ServerText {
   ServerText(TextSink take, bool is_whole, bool is_diskless)
       : take_(std::move(take)), is_whole_(is_whole), is_diskless_(is_diskless) {}
 
-  /// Pass all lines to learn(), then all to describe(), and then call finish().
+  /// Pass all lines to learn(). Then, for each run, call begin(), pass its lines to describe(), and
+  /// call finish().
   void learn(const Step& step);
+  void begin(const RunLines& run, std::string_view name);
   void describe(const Step& step);
   void finish(Micros at);
 
@@ -103,6 +106,7 @@ class ServerText {
   void describe_answer(const Step& step);
   void describe_write(const Step& step);
   void describe_apply(const Step& step);
+  void describe_heartbeat(const Step& step, const Message& message);
   void describe_message(const Step& step, const Message& message);
   bool describe_records(const Step& step, const std::function<bool(const Record&)>& is_confirmed);
 
@@ -112,6 +116,8 @@ class ServerText {
   OperationFinder finder_;
   RunLog log_;
   FaultWords faults_;
+  SceneNotes notes_;
+  std::vector<std::string> heading_;  // it waits for the run's first line
   std::unordered_map<std::string, Call> calls_;
   std::unordered_map<std::string, Told> told_;
   std::unordered_map<std::uint64_t, Micros> first_applied_;  // by slot or index
@@ -179,14 +185,26 @@ void ServerText::print_until(Micros until) {
                         each.details.empty() ? "" : ": ", each.details,
                         each.resent == 0 ? "" : fmt::format(" ({} sent again)", each.resent)));
     };
+    for (std::string& text : std::exchange(heading_, {})) {
+      print({0, "log", std::move(text)});
+    }
     if (is_whole_ && std::exchange(day_, at / day) != at / day) {
-      print({0, "log", std::string{phase_words(log_.facts().phase).title}});
       print({0, "log", fmt::format("The date is {:%F}, and times are in UTC.", utc)});
-      if (log_.facts().phase >= 4) {
-        print({0, "log", "Not shown: messages that only confirm reads or spread decisions."});
-      }
     }
     print(line);
+  }
+}
+
+void ServerText::begin(const RunLines& run, std::string_view name) {
+  notes_ = notes_of(run);
+  faults_ = {};
+  day_ = -1;
+  heading_ = {fmt::format("{}{}", name, phase_words(run.facts.phase).title)};
+  if (!notes_.letters.empty()) {
+    heading_.push_back("In steps.txt, " + notes_.letters + ".");
+  }
+  if (run.facts.phase >= 4) {
+    heading_.emplace_back("Not shown: the regular heartbeats, which also spread decisions.");
   }
 }
 
@@ -221,6 +239,7 @@ void ServerText::describe(const Step& step) {
     add(step, "note", std::move(note));
   }
   if (const std::optional<Message> message = log_.message_with_reason(step)) {
+    describe_heartbeat(step, *message);
     std::string_view transactions = step.phase == 3 ? field_of(step, "txns") : "";
     do {
       describe_message(step, message->item_about(take_item(transactions, ',')).value_or(*message));
@@ -237,12 +256,12 @@ void ServerText::describe(const Step& step) {
 
 void ServerText::describe_changes(const Step& step) {
   using enum Change::Kind;
-  std::vector<Change> changes = log_.observe(step);
-  for (Change& change : changes) {
-    change.is_random = false;  // the terminal sums up random failures, but this text has them all
-    told_.clear();             // a resent message may arrive now
+  const std::vector<Change> changes = log_.observe(step);
+  if (!changes.empty()) {
+    told_.clear();  // a resent message may arrive now
   }
-  for (const Scene& scene : faults_.describe(step, changes, log_)) {
+  const bool matters = notes_.failures.contains({step.node, step.at});
+  for (const Scene& scene : faults_.describe(step, changes, log_, matters)) {
     const Change change = scene.change.value_or(Change{.kind = fault_begins});
     const auto is = [&change](auto... kinds) { return ((change.kind == kinds) || ...); };
     Node& node = nodes_[change.node];
@@ -305,11 +324,15 @@ void ServerText::describe_log(const Step& step) {
 }
 
 void ServerText::finish(Micros at) {
-  for (const auto& [number, node] : nodes_) {
-    if (node.runs) {
+  for (const Scene& sum : faults_.sum_up(INT64_MAX)) {
+    lines_.emplace(at, Line{0, "fault", sum.title});
+  }
+  for (auto& [number, node] : nodes_) {
+    if (std::exchange(node.runs, false)) {
       lines_.emplace(at, Line{number, "gap", "its log ends here, without a stop"});
     }
   }
+  told_.clear();
   print_until(INT64_MAX);
 }
 
@@ -381,6 +404,15 @@ void ServerText::describe_answer(const Step& step) {
     // Two threads can answer in another order than that in which they held the lock.
     const Micros at = call.locked_at > step.at - held_for ? call.locked_at : step.at;
     lines_.emplace(at, Line{step.node, "apply", title(step) + ", in memory"});
+  }
+  if (names_read_of_key(verb) && is_stores_answer(step)) {
+    const auto known = notes_.reads.find({step.node, step.at});
+    add(step, "read",
+        title(step) + ": from its own memory; " +
+            (step.phase <= 2   ? "no other copy exists"
+             : step.phase == 3 ? "it has voted on every write, so it asks no other replica"
+             : known == notes_.reads.end() ? "this text lacks its confirmation"
+                                           : known->second));
   }
   const std::string result = is_ok && names_read_of_key(verb)
                                  ? "VALUE " + (call.results == 1 ? call.value.value_or("…") : "…")
@@ -481,6 +513,26 @@ bool ServerText::describe_records(const Step& step,
   return lines_.size() > before;
 }
 
+/// Servers log a heartbeat's reply only where it arrives.
+void ServerText::describe_heartbeat(const Step& step, const Message& message) {
+  const auto found = notes_.heartbeats.find({message.from, message.to, message.number});
+  if (found == notes_.heartbeats.end()) {
+    return;
+  }
+  const SceneRow& row = found->second;
+  if (message.kind == MessageKind::heartbeat && step.id == Event::send) {
+    add_once(step,
+             {step.node,
+              "send",
+              "heartbeat",
+              {},
+              row.name == "chosen" ? row.facts + " is chosen" : row.remark},
+             std::to_string(message.heartbeat), message.to);
+  } else if (message.kind != MessageKind::heartbeat && step.id == Event::receive) {
+    add(step, "receive", fmt::format("confirmed from {}", message.from));
+  }
+}
+
 void ServerText::describe_message(const Step& step, const Message& message) {
   using enum MessageKind;
   const auto is = [&message](auto... kinds) { return ((message.kind == kinds) || ...); };
@@ -514,19 +566,24 @@ void ServerText::describe_message(const Step& step, const Message& message) {
 
 void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take) {
   ServerText text{take, true, false};
-  Micros end = 0;
   for (const TimedLine& line : lines) {
     if (const Event event = head_of(fields_of(line.text)).id;
-        event != Event::send && event != Event::sync) {
+        event != Event::send && event != Event::receive && event != Event::sync) {
       text.learn(step_of(line.at, fields_of(line.text)));
     }
   }
-  for (const TimedLine& line : lines) {
-    const Step step = step_of(line.at, fields_of(line.text));
-    text.describe(step);
-    end = step.author == Author::client ? end : step.at;
+  const std::vector<RunLines> runs = split_into_runs(lines);
+  for (std::size_t i = 0; i < runs.size(); ++i) {
+    text.begin(runs[i],
+               runs.size() == 1 ? "" : fmt::format("==== Run {} of {} ==== ", i + 1, runs.size()));
+    Micros end = 0;
+    for (const TimedLine& line : runs[i].lines) {
+      const Step step = step_of(line.at, fields_of(line.text));
+      text.describe(step);
+      end = step.author == Author::client ? end : step.at;
+    }
+    text.finish(end);
   }
-  text.finish(end);
 }
 
 std::string server_text_of(const LoggedOperation& operation, const RunLog& log) {

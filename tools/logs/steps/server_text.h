@@ -4,7 +4,8 @@
 //   08:17:51.722  node 3  on disk  PUT colour blue, at index 2
 //
 // Each line stands for lines of the servers' logs or of the cluster's log. Clients' logs add only
-// the values. The text leaves out heartbeats, totals and health probes, and counts resent messages.
+// the values. The text leaves out regular heartbeats, totals and health probes, and counts resent
+// messages.
 #pragma once
 
 #include <functional>

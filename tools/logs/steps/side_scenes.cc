@@ -124,7 +124,11 @@ void SideScenes::add_dead_voters(const Step& step, const RunLog& log) {
     const bool is_dead =
         each.is_dead_role ? each.fault.kills(voter) : each.fault.crashes(each.node);
     if (is_dead && dead.insert(each.node).second) {
-      add({.fact = Fact::failed, .at = step.at, .from = each.node, .sender = voter},
+      add({.fact = Fact::failed,
+           .at = step.at,
+           .from = each.node,
+           .sender = voter,
+           .since = each.when.begin},
           StepTopic::other);
     }
   }

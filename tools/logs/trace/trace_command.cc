@@ -258,23 +258,29 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
 /// Prints each run as in steps.txt, or as in server.txt.
 int print_runs(const std::vector<std::string>& folders, bool steps) {
   bool any = false;
+  const char* gap = "";
+  const auto print = [&](const std::string& text) {
+    std::printf("%s%s", text.empty() ? "" : std::exchange(gap, ""), text.c_str());
+    any = any || !text.empty();
+  };
   for (const logs::Group& run : runs_in(folders)) {
     name_missed(run);
-    const char* gap = any ? "\n" : "";
-    const auto print = [&](const std::string& text) {
-      std::printf("%s%s", text.empty() ? "" : std::exchange(gap, ""), text.c_str());
-      any = any || !text.empty();
-    };
-    const auto lines = logs::lines_in(logs::logs_among(run.files().readable),
-                                      steps ? std::nullopt : std::optional{logs::Event::receive});
+    const auto lines = logs::lines_in(logs::logs_among(run.files().readable));
     if (!lines) {
       return fail_trace(lines.error().message);
     }
-    logs::StepsText text;
-    const auto print_scene = [&](const logs::Scene& scene) {
-      print(host::fitted_for(STDOUT_FILENO, text.of(scene)));
-    };
-    steps ? read_scenes(*lines, logs::SceneReader{}, print_scene) : make_server_text(*lines, print);
+    gap = any ? "\n" : "";
+    if (!steps) {
+      make_server_text(*lines, print);
+      continue;
+    }
+    for (const logs::RunLines& each : split_into_runs(*lines)) {
+      logs::StepsText text;
+      read_scenes(each.lines, logs::SceneReader{}, [&](const logs::Scene& scene) {
+        print(host::fitted_for(STDOUT_FILENO, text.of(scene)));
+      });
+      gap = any ? "\n" : "";
+    }
   }
   return any ? 0
              : fail_trace(
