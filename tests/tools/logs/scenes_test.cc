@@ -236,7 +236,8 @@ BOOST_AUTO_TEST_CASE(the_terminal_and_the_steps_file_count_repeated_requests_and
     add_message(lines, node, 1, "accepted first=2 last=2");
   }
   const std::string cost =
-      "  cost: 8 messages between replicas, 3 syncs\n        including 4 messages sent again\n";
+      "  cost: 8 messages between replicas, 3 syncs\n"
+      "    including 4 sent again, until 0.25 s after the answer\n";
   BOOST_TEST(narrated(lines).ends_with(cost), narrated(lines));
   BOOST_TEST(steps_file_of(lines).ends_with(cost), steps_file_of(lines));
 }

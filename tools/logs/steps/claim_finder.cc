@@ -42,7 +42,7 @@ void ClaimFinder::add_silent(const NodeSet& asked, const NodeSet& answered, Clai
 }
 
 /// Adds the messages of this kind that the operation caused. A node logs `event` just before it
-/// sends such a message. Returns the last message, or null.
+/// sends such a message. Returns the first copy that reached the last receiver, or null.
 const Message* ClaimFinder::add_hops(Event event, MessageKind kind) {
   const Message* last = nullptr;
   for (const Step* const step : steps_.own) {
@@ -52,7 +52,7 @@ const Message* ClaimFinder::add_hops(Event event, MessageKind kind) {
     });
     if (hop != nullptr && hop->sent_at() <= steps_.at_server.end) {
       add_once(claim_of(*hop));
-      last = hop;
+      last = last != nullptr && last->to == hop->to && last->arrived_at ? last : hop;
     }
   }
   return last;
@@ -107,7 +107,16 @@ void ClaimFinder::add_write() {
       add(claim_of(Fact::repetition, *step, Role::coordinator));
     }
   }
-  add_arrivals(Event::forward_reply, MessageKind::forward_reply);
+  const std::size_t before_reply = scene_.claims.size();
+  const Message* const reply = add_arrivals(Event::forward_reply, MessageKind::forward_reply);
+  if (scene_.phase == 5 && scene_.claims.size() == before_reply + 1) {
+    // The leader replies to each copy that it has appended, but only the first reply is awaited.
+    const auto copies = std::ranges::count_if(messages_, [reply](const Message& each) {
+      return each.kind == reply->kind && each.to == reply->to && &each >= reply;
+    });
+    scene_.claims.back().cost =
+        static_cast<std::uint32_t>(std::clamp(std::ssize(steps_.attempts), 1L, copies));
+  }
   if (scene_.phase != 3) {
     add_learners();
   }

@@ -13,6 +13,7 @@
 #include "common/core/joined.h"
 #include "common/core/quorum.h"
 #include "common/core/text/wrapping.h"
+#include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::logs {
@@ -38,14 +39,16 @@ std::string counted(std::uint64_t count, std::string_view noun) {
 }
 
 /// Returns a line such as "cost: 8 messages between replicas, 5 syncs", if the logs prove the cost.
+/// On slow links, copies can still be in flight when the scene is made, so the text names that
+/// time.
 std::string cost_text(const Scene& scene) {
-  const std::string cost =
-      fmt::format("  cost: {} between replicas, {}\n", counted(scene.messages, "message"),
-                  counted(scene.syncs, "sync"));
-  return !scene.has_cost     ? ""
-         : scene.resent == 0 ? cost
-                             : fmt::format("{}        including {} sent again\n", cost,
-                                           counted(scene.resent, "message"));
+  std::string text = fmt::format("  cost: {} between replicas, {}\n",
+                                 counted(scene.messages, "message"), counted(scene.syncs, "sync"));
+  if (scene.resent > 0) {
+    text += fmt::format("    including {} sent again, until {} s after the answer\n", scene.resent,
+                        SceneReader::delay / 1e6);
+  }
+  return scene.has_cost ? text : "";
 }
 
 std::string numbers_of(const NodeSet& nodes, std::uint32_t phase) {

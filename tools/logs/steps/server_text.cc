@@ -440,8 +440,7 @@ void ServerText::describe_write(const Step& step) {
   } else if (step.duty == Duty::agrees && step.from == step.node) {
     const IndexSet indexes = indexes_in(step);
     describe_records(step, [&](const Record& each) {
-      return each.round == step.round &&
-             (indexes.has(each.index) || each.reply == MessageKind::promise);
+      return each.round == step.round && indexes.has(each.index) && each.index != 0;
     });
   } else if (step.id == Event::promise && log_.facts().is_leaderless) {  // part of a write's cost
     records.push_back({step.at, step.round, 0, "its promise for ballot " + escaped(step.round),

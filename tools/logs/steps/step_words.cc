@@ -235,8 +235,6 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
       return round_text(claim, scene);
     case Sent::read_grant:
       return slot_or_index_text(claim, scene);
-    case Sent::heartbeat:
-      return claim.cost == 0 ? "in an append_entries" : "";
     default:
       return {};
   }
