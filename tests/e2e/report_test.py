@@ -296,14 +296,23 @@ def test_each_part_of_a_demos_report_names_the_run_that_it_comes_from(box):
 ])
 def test_the_example_write_names_the_fault_that_it_met_unless_a_write_without_a_fault_exists(
         box, begins, ends, words, calm_one_follows):
-    run = Run(box, "phase1_sockets", 1)  # its scenes need no lines of a protocol
+    run = raft_run(box)
     for ms, line in (1000, begins), (9000, ends):
         getattr(run, line.split()[0])(ms, line.split(maxsplit=1)[1])
     for ms in [*range(5000, 5400, 10)] + [10_000] * calm_one_follows:
-        run.ask(ms)
+        raft_write(run, ms, followers=[3] if ms < 9000 else [2, 3])
     text, data = report_of(box, run)
     assert data["one_write"]["fault"] == ("" if calm_one_follows else words)
     assert (f"not the usual cost: {words}" in text) != calm_one_follows
+
+
+def test_a_fault_that_leaves_the_cost_as_it_is_gets_no_note(box):
+    run = raft_run(box)
+    run.cluster(1000, 'fault_begins what="slow 1 2"')
+    raft_write(run, 5000, followers=[2, 3])
+    text, data = report_of(box, run)
+    assert (data["one_write"]["messages"], data["one_write"]["fault"]) == (4, "")
+    assert "not the usual cost" not in text
 
 
 def test_the_lines_side_by_side_are_of_a_put_that_the_runs_share(box):
@@ -326,12 +335,19 @@ def raft_run(box):
     return run
 
 
-def exchange(run, ms, request, reply):
-    """Node 1 sends the request to both followers, and gets their replies."""
-    for node in 2, 3:
+def exchange(run, ms, request, reply, followers=(2, 3)):
+    """Node 1 sends the request to the followers, and gets their replies."""
+    for node in followers:
         run.server(ms + 0.1, f"send msg={ms + node} to={node} name={request}")
         run.server(ms + 0.2, f"send msg={ms + 10 * node} to=1 name={reply}", node)
         run.server(ms + 0.3, f"receive msg={ms + 10 * node} from={node} name={reply}")
+
+
+def raft_write(run, ms, followers):
+    """The write's index is its time."""
+    run.server(ms + 0.05, f"propose op={run.ask(ms)} index={ms} term=1")
+    exchange(run, ms, f"append_entries first={ms} last={ms} term=1", f"appended match={ms} term=1", followers)
+    run.server(ms + 0.4, f"commit term=1 index={ms}")
 
 
 def test_the_example_write_is_one_that_all_replicas_have_applied(box):

@@ -57,8 +57,43 @@ std::string clause_of(const Trouble& trouble) {
   }
 }
 
+/// Whether the message is needed only because the client did not ask the leader or coordinator.
+bool is_forwarding(const Claim& claim) {
+  using enum MessageKind;
+  return claim.fact == Fact::news || claim.message == forward || claim.message == forward_reply ||
+         claim.message == read_query || claim.message == read_grant;
+}
+
+/// Returns the name of each of the protocol's own steps, with its number of messages.
+std::vector<std::pair<std::string, std::uint32_t>> message_counts_of(const Scene& scene) {
+  std::vector<std::pair<std::string, std::uint32_t>> steps;
+  for (const SceneRow& row : rows_of(scene)) {
+    const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
+    if (!is_told || row.to.contains(0) || row.name == "connect" ||
+        is_forwarding(row.claims.front())) {
+      continue;
+    }
+    const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
+    (same == steps.end() ? steps.emplace_back(row.name, 0) : *same).second += row.messages;
+  }
+  return steps;
+}
+
+/// Whether each of `nodes` replicas has taken part in each step once. A fault need not change that.
+bool has_usual_cost(const Scene& scene, std::size_t nodes) {
+  return (scene.syncs == 0 || scene.syncs >= nodes) &&
+         std::ranges::all_of(message_counts_of(scene), [nodes](const auto& step) {
+           return step.second == 0 || step.second + 1 == nodes;
+         });
+}
+
 /// Says why the cost of this scene is not the usual one. Returns an empty string if it is usual.
 std::string fault_text(const Scene& scene, const Interval& when, const RunLog& run) {
+  const auto& lists = run.timeline().member_lists();
+  const std::size_t founders = lists.empty() ? run.facts().nodes : lists.begin()->second.size();
+  if (has_usual_cost(scene, founders)) {
+    return "";
+  }
   std::vector<std::string> clauses = transformed(faults_during(when, run), clause_of);
   if (clauses.size() > faults_named_max) {
     clauses.resize(faults_named_max);
@@ -68,7 +103,7 @@ std::string fault_text(const Scene& scene, const Interval& when, const RunLog& r
     return joined(clauses, ", ");
   }
   for (const Trouble& next : run.timeline().faults({when.end, when.end + usual_trail_min})) {
-    if (scene.phase > 2 && next.fault.kind == Fault::Kind::crash) {
+    if (next.fault.kind == Fault::Kind::crash) {
       return fmt::format("node {} went down right after it, and may have lost log lines",
                          next.node);
     }
@@ -78,12 +113,10 @@ std::string fault_text(const Scene& scene, const Interval& when, const RunLog& r
     return silent == scene.claims.end() ? "a step failed or was repeated"
                                         : fmt::format("no answer came from node {}", silent->from);
   }
-  const auto& lists = run.timeline().member_lists();
   const std::size_t size = run.timeline().members_at(scene.at, 0).size();
-  return size == 0 || size == lists.begin()->second.size()
+  return size == 0 || size == founders
              ? ""
-             : fmt::format("the members had changed from {} to {}", lists.begin()->second.size(),
-                           size);
+             : fmt::format("the members had changed from {} to {}", founders, size);
 }
 
 struct Candidate {
@@ -167,30 +200,12 @@ int candidate_score(const UsualOperation& usual, const NodeSet& members) {
   return (is_calm ? 8 : 0) + (is_plain ? 4 : 0) + (is_whole ? 2 : 0) + (is_direct ? 1 : 0);
 }
 
-/// Whether the message is needed only because the client did not ask the leader or coordinator.
-bool is_forwarding(const Claim& claim) {
-  using enum MessageKind;
-  return claim.fact == Fact::news || claim.message == forward || claim.message == forward_reply ||
-         claim.message == read_query || claim.message == read_grant;
-}
-
 /// Summarizes the scene's steps in a few words: "accept ×4, accepted ×4".
 std::string outline_of(const Scene& scene) {
-  // Each step's name and its number of messages.
-  std::vector<std::pair<std::string, std::uint32_t>> steps;
-  for (const SceneRow& row : rows_of(scene)) {
-    const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
-    if (!is_told || row.to.contains(0) || row.name == "connect" ||
-        is_forwarding(row.claims.front())) {
-      continue;
-    }
-    const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
-    (same == steps.end() ? steps.emplace_back(row.name, 0) : *same).second += row.messages;
-  }
   const auto text_of = [](const auto& step) {
     return step.first + (step.second > 1 ? " ×" + std::to_string(step.second) : "");
   };
-  return joined(transformed(steps, text_of), ", ");
+  return joined(transformed(message_counts_of(scene), text_of), ", ");
 }
 
 std::string usual_lines(std::uint32_t phase, const std::optional<UsualOperation>& usual) {
