@@ -116,6 +116,15 @@ BOOST_AUTO_TEST_CASE(without_a_leader_the_sync_of_a_promise_has_a_line) {
   BOOST_TEST(text.contains("node 2  on disk  its promise for ballot 3.1.1\n"), text);
 }
 
+BOOST_AUTO_TEST_CASE(a_proposers_own_promise_has_a_line_only_if_it_has_a_sync_of_its_own) {
+  Fields fields{R"(node=1 event=started choices="leader none")",
+                "node=1 event=promise ballot=3.1.1", "node=1 event=sync",
+                "node=1 event=accepted first=2 slot=2 ballot=3.1.1 from=1"};
+  BOOST_TEST(!text_of(4, fields).contains("its promise"));
+  fields.insert(fields.end() - 1, "node=1 event=sync");
+  BOOST_TEST(text_of(4, fields).contains("node 1  on disk  its promise"));
+}
+
 BOOST_AUTO_TEST_CASE(a_refusal_has_the_reason_that_its_server_has_logged) {
   const std::string text = text_of(
       3, {"node=1 " + asked, "node=2 event=send to=1 name=vote txns=1.1.1 says=busy",
@@ -147,7 +156,7 @@ BOOST_AUTO_TEST_CASE(a_read_at_a_follower_shows_how_the_leader_was_confirmed) {
              "node 1  receive  confirmed from 3\n"
              "node 2  receive  read_grant from 1: GET k\n"
              "node 2  read     GET k: from its own memory; a majority has confirmed that node 1 "
-             "still leads, and it has applied as much as that node\n"
+             "still leads, and this node has caught up with it\n"
              "node 2  answer   GET k: NOT_FOUND\n");
 }
 

@@ -265,8 +265,10 @@ void ClaimFinder::add_ballots() {
   for (const Message& message : messages_) {
     const auto ballot = ballots.find(message.round);
     if (message.kind == MessageKind::prepare && is_waiting(message.from, message.sent_at())) {
-      if (ballots.emplace(message.round, message.sent_at()).second) {
-        count_sync(message.from, {message.sent_at(), steps_.at_server.end});
+      const Micros begin = ballots.emplace(message.round, message.sent_at()).first->second;
+      // The proposer's own promise and own copy take two syncs, or share one.
+      if (const Step* const sync = count_sync(message.from, {begin, steps_.at_server.end})) {
+        count_sync(message.from, {sync->at + 1, steps_.at_server.end});
       }
     } else if (message.kind == MessageKind::promise && ballot != ballots.end()) {
       count_sync(message.from, {ballot->second, message.sent_at()});

@@ -1,32 +1,26 @@
 // What server.txt takes from the scenes of a run (see scene.h), so that it agrees with steps.txt.
-// No single log line has these facts.
+// No single log line has these facts. Under load, they cover only a sample of the operations.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "tools/logs/steps/scene_reader.h"
 
 namespace kv::logs {
 
-/// Under load, the notes cover only a sample of the operations.
 struct SceneNotes {
-  /// Operations are exempt from the sampling until their scenes have examined this many log lines.
-  static constexpr std::size_t examined_lines_max = 1'000'000;
+  using NodeAndTime = std::pair<std::uint32_t, Micros>;
 
-  std::string letters{};  // "A is node 3, B is node 1 …"; empty if steps.txt has no letters
-  /// The heartbeats and their replies that count in an operation's cost, by sender, receiver and
-  /// number.
-  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint64_t>, SceneRow> heartbeats{};
-  // The next two have a node and a time as their key.
-  /// Why a replica of Paxos or Raft could answer a read.
-  std::map<std::pair<std::uint32_t, Micros>, std::string> reads{};
-  /// The failures of roles that a scene names.
-  std::set<std::pair<std::uint32_t, Micros>> failures{};
+  std::vector<std::string> heading{};  // the phase, and the nodes' letters in steps.txt
+  /// The meaning of each heartbeat or reply that counts in a cost, by its sender and number.
+  std::map<std::pair<std::uint32_t, std::uint64_t>, std::string> heartbeats{};
+  std::map<NodeAndTime, std::string> reads{};  // Paxos and Raft: why the node could answer
+  std::set<NodeAndTime> failures{};            // the failures of roles that a scene names
 };
 
 SceneNotes notes_of(const RunLines& run);

@@ -86,6 +86,7 @@ class ServerText {
     bool runs = false;
     Micros started_at = 0;
     Micros synced_at = 0;
+    Micros synced_before = 0;  // the sync before the latest one
     std::uint64_t applied = 0;
     std::uint64_t applied_before_start = 0;
     std::uint64_t applied_before_role = 0;  // `applied` at the latest restart of a role
@@ -116,8 +117,7 @@ class ServerText {
   OperationFinder finder_;
   RunLog log_;
   FaultWords faults_;
-  SceneNotes notes_;
-  std::vector<std::string> heading_;  // it waits for the run's first line
+  SceneNotes notes_;  // its heading waits for the run's first line
   std::unordered_map<std::string, Call> calls_;
   std::unordered_map<std::string, Told> told_;
   std::unordered_map<std::uint64_t, Micros> first_applied_;  // by slot or index
@@ -185,7 +185,7 @@ void ServerText::print_until(Micros until) {
                         each.details.empty() ? "" : ": ", each.details,
                         each.resent == 0 ? "" : fmt::format(" ({} sent again)", each.resent)));
     };
-    for (std::string& text : std::exchange(heading_, {})) {
+    for (std::string& text : std::exchange(notes_.heading, {})) {
       print({0, "log", std::move(text)});
     }
     if (is_whole_ && std::exchange(day_, at / day) != at / day) {
@@ -199,13 +199,7 @@ void ServerText::begin(const RunLines& run, std::string_view name) {
   notes_ = notes_of(run);
   faults_ = {};
   day_ = -1;
-  heading_ = {fmt::format("{}{}", name, phase_words(run.facts.phase).title)};
-  if (!notes_.letters.empty()) {
-    heading_.push_back("In steps.txt, " + notes_.letters + ".");
-  }
-  if (run.facts.phase >= 4) {
-    heading_.emplace_back("Not shown: the regular heartbeats, which also spread decisions.");
-  }
+  notes_.heading.front().insert(0, name);
 }
 
 std::string ServerText::title(const Step& step) const {
@@ -313,7 +307,7 @@ void ServerText::describe_log(const Step& step) {
   } else if (step.id == Event::stopped && std::exchange(node.runs, false)) {
     add(step, "down", "stopped");
   } else if (step.id == Event::sync) {
-    node.synced_at = step.at;
+    node.synced_before = std::exchange(node.synced_at, step.at);
   } else if (step.id == Event::skips_lines) {
     add(step, "gap", fmt::format("begins: under load, its log skips {}", lines));
   } else if (step.id == Event::skipped_lines) {
@@ -342,7 +336,8 @@ void ServerText::describe_election(const Step& step, bool has_led) {
   if (log_.cluster().is_stopping()) {
     return;
   }
-  if (step.duty == Duty::campaign && is_campaign(step.id, step.rest)) {
+  if (is_campaign(step.id, step.rest) && step.duty == Duty::campaign &&
+      !log_.facts().is_leaderless) {
     add(step, "elect", "is a candidate in " + escaped(round()));
   } else if (step.duty == Duty::leads) {
     add(step, log_.facts().is_leaderless ? "elect" : "leader",
@@ -440,7 +435,10 @@ void ServerText::describe_write(const Step& step) {
   } else if (step.duty == Duty::agrees && step.from == step.node) {
     const IndexSet indexes = indexes_in(step);
     describe_records(step, [&](const Record& each) {
-      return each.round == step.round && indexes.has(each.index) && each.index != 0;
+      // A proposer's own promise has a line only if it did not share its sync with the value.
+      return each.round == step.round &&
+             (each.index == 0 ? each.at <= nodes_[step.node].synced_before
+                              : indexes.has(each.index));
     });
   } else if (step.id == Event::promise && log_.facts().is_leaderless) {  // part of a write's cost
     records.push_back({step.at, step.round, 0, "its promise for ballot " + escaped(step.round),
@@ -514,20 +512,12 @@ bool ServerText::describe_records(const Step& step,
 
 /// Servers log a heartbeat's reply only where it arrives.
 void ServerText::describe_heartbeat(const Step& step, const Message& message) {
-  const auto found = notes_.heartbeats.find({message.from, message.to, message.number});
-  if (found == notes_.heartbeats.end()) {
-    return;
-  }
-  const SceneRow& row = found->second;
-  if (message.kind == MessageKind::heartbeat && step.id == Event::send) {
-    add_once(step,
-             {step.node,
-              "send",
-              "heartbeat",
-              {},
-              row.name == "chosen" ? row.facts + " is chosen" : row.remark},
+  const auto found = notes_.heartbeats.find({message.from, message.number});
+  const bool asks = message.kind == MessageKind::heartbeat;
+  if (found != notes_.heartbeats.end() && asks && step.id == Event::send) {
+    add_once(step, {step.node, "send", "heartbeat", {}, found->second},
              std::to_string(message.heartbeat), message.to);
-  } else if (message.kind != MessageKind::heartbeat && step.id == Event::receive) {
+  } else if (found != notes_.heartbeats.end() && !asks && step.id == Event::receive) {
     add(step, "receive", fmt::format("confirmed from {}", message.from));
   }
 }
