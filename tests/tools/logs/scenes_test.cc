@@ -12,10 +12,10 @@
 namespace kv::logs {
 namespace {
 
-using Lines = std::vector<std::string>;
+using LogLines = std::vector<std::string>;
 
 /// The lines are given times 1 ms apart.
-std::vector<Scene> scenes_in(const Lines& lines) {
+std::vector<Scene> scenes_in(const LogLines& lines) {
   SceneReader reader;
   for (std::size_t i = 0; i < lines.size(); ++i) {
     reader.add(fmt::format("2026-01-01T00:00:00.{:03}000Z info {}", i, lines[i]));
@@ -24,7 +24,7 @@ std::vector<Scene> scenes_in(const Lines& lines) {
 }
 
 /// Returns the terminal's text for these log lines.
-std::string narrated(const Lines& lines, std::size_t columns = 0) {
+std::string narrated(const LogLines& lines, std::size_t columns = 0) {
   std::string text;
   for (const Scene& scene : scenes_in(lines)) {
     text += terminal_text(scene, columns);
@@ -32,7 +32,7 @@ std::string narrated(const Lines& lines, std::size_t columns = 0) {
   return text;
 }
 
-std::string steps_file_of(const Lines& lines) {
+std::string steps_file_of(const LogLines& lines) {
   StepsText steps;
   std::string text;
   for (const Scene& scene : scenes_in(lines)) {
@@ -42,7 +42,7 @@ std::string steps_file_of(const Lines& lines) {
 }
 
 /// Adds a message of Paxos that arrives.
-void add_message(Lines& lines, int from, int to, std::string_view what) {
+void add_message(LogLines& lines, int from, int to, std::string_view what) {
   const std::string fields = fmt::format("msg={} ballot=1.1.1 name={}", lines.size(), what);
   lines.push_back(fmt::format("phase=4 node={} event=send to={} {}", from, to, fields));
   lines.push_back(fmt::format("phase=4 node={} event=receive from={} {}", to, from, fields));
@@ -50,10 +50,11 @@ void add_message(Lines& lines, int from, int to, std::string_view what) {
 
 /// Returns the log of a write at leader 1 of Paxos. The acceptors `early` accept before the
 /// decision, and `late` after the answer.
-Lines paxos_write(int nodes, const std::vector<int>& early, const std::vector<int>& late) {
-  Lines lines{"phase=4 node=1 event=leader ballot=1.1.1 members=" + joined(nodes_up_to(nodes), ","),
-              "phase=4 node=1 event=request op=c.1 verb=put key=k",
-              "phase=4 node=1 event=in_slot op=c.1 slot=2 ballot=1.1.1"};
+LogLines paxos_write(int nodes, const std::vector<int>& early, const std::vector<int>& late) {
+  LogLines lines{
+      "phase=4 node=1 event=leader ballot=1.1.1 members=" + joined(nodes_up_to(nodes), ","),
+      "phase=4 node=1 event=request op=c.1 verb=put key=k",
+      "phase=4 node=1 event=in_slot op=c.1 slot=2 ballot=1.1.1"};
   for (int node = 2; node <= nodes; ++node) {
     add_message(lines, 1, node, "accept slot=2");
   }
@@ -203,15 +204,15 @@ BOOST_AUTO_TEST_CASE(the_replies_that_a_decision_needs_depend_on_the_members_tha
   const std::string just_enough = steps_file_of(paxos_write(5, {1, 2, 3}, {}));
   BOOST_TEST(just_enough.contains("  acceptors B C → leader: accepted"), just_enough);
   BOOST_TEST(!just_enough.contains("the other 0"), just_enough);
-  Lines lines = paxos_write(5, {2, 3, 4}, {5});
+  LogLines lines = paxos_write(5, {2, 3, 4}, {5});
   lines.insert(lines.begin() + 1, "phase=4 node=1 event=role_died role=acceptor");
   const std::string text = steps_file_of(lines);
   BOOST_TEST((text.contains("  first 3 of acceptors") && text.contains(" 3 of 5 suffice;")), text);
 }
 
 BOOST_AUTO_TEST_CASE(the_steps_file_shows_that_a_read_and_an_election_need_only_a_majority) {
-  Lines lines{"phase=4 node=1 event=request op=c.0 verb=ping",
-              "phase=4 node=1 event=answer op=c.0 verb=ping result=ok"};
+  LogLines lines{"phase=4 node=1 event=request op=c.0 verb=ping",
+                 "phase=4 node=1 event=answer op=c.0 verb=ping result=ok"};
   const auto ask_all = [&lines](std::string_view request, std::string_view reply) {
     for (const int node : {2, 3, 4, 5}) {
       add_message(lines, 1, node, request);
@@ -225,12 +226,12 @@ BOOST_AUTO_TEST_CASE(the_steps_file_shows_that_a_read_and_an_election_need_only_
   lines.emplace_back("phase=4 node=1 event=answer op=c.1 verb=get result=not_found");
   const std::string text = steps_file_of(lines);
   BOOST_TEST(text.contains("  first 2 of acceptors B C D E → proposer A: promise\n"), text);
-  BOOST_TEST(text.contains("  first 2 of followers B C D E → leader: confirmed\n"), text);
+  BOOST_TEST(text.contains("  first 2 of followers B C D E → leader A: confirmed\n"), text);
   BOOST_TEST(times_in(text, "  the other 2 → ") == 2, text);
 }
 
 BOOST_AUTO_TEST_CASE(the_terminal_and_the_steps_file_count_repeated_requests_and_replies) {
-  Lines lines = paxos_write(3, {1, 2}, {3});
+  LogLines lines = paxos_write(3, {1, 2}, {3});
   for (const int node : {2, 3}) {
     add_message(lines, 1, node, "accept slot=2");
     add_message(lines, node, 1, "accepted first=2 last=2");
