@@ -63,8 +63,8 @@ def test_the_examples_show_how_a_protocol_recovers(phase, steps):
 
 
 @pytest.mark.parametrize("phase", FOLDERS)
-def test_the_examples_name_their_own_phase_and_have_tcp_and_udp_clients(phase):
+def test_the_examples_name_their_own_phase_and_have_clients_of_two_transports(phase):
     examples = ROOT / "logs/examples" / FOLDERS[phase]
     clients = (examples / "client.log").read_text()
     assert kinds_in(clients + (examples / "server.log").read_text(), r" phase=(\d)") == {str(phase)}
-    assert kinds_in(clients, r' server="(\w+) ') >= {"tcp", "udp"}
+    assert kinds_in(clients, r' server="(\w+) ') >= {"rpc" if phase == 2 else "tcp", "udp"}

@@ -198,7 +198,7 @@ void declare(host::Flags& flags, Settings& settings) {
                      "etcd, instead of --phase: each replica is a member of etcd with a gateway");
     flags.add("--script", settings.script_file,
               "plays this file as `make compare SCRIPT=FILE` does, and then stops", "FILE");
-    flags.add_switch("--dry-run", settings.dry_run, "only checks the lines of --script");
+    flags.add_switch("--dry-run", settings.dry_run, "only checks and counts the lines of --script");
   }
   flags.add_value(
       "--base-port", "PORT", plan.usual_ports ? "" : std::to_string(plan.base_port),
@@ -535,7 +535,9 @@ int parse_and_run(Settings settings, const std::string& purpose, int argc,
     }
   }
   if (settings.dry_run) {
-    return 0;
+    const Result<> printed =
+        host::print_now(fmt::format("lines to play: {}\n", settings.script.size()));
+    return printed ? 0 : fail(settings, printed.error().message);
   }
   return settings.by_hand ? run_by_hand(settings) : run(settings);
 }

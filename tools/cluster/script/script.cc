@@ -27,13 +27,14 @@ struct Directive {
 
 constexpr std::array directives{Directive{"TCP", Kind::tcp},
                                 Directive{"UDP", Kind::udp},
+                                Directive{"DEFAULT", Kind::default_transport},
                                 Directive{"KILL", Kind::kill},
                                 Directive{"KILL leader", Kind::kill_leader},
                                 Directive{"KILL acceptor", Kind::kill_acceptor},
                                 Directive{"RESTART", Kind::restart}};
 
 constexpr std::string_view list_of_directives =
-    "TCP, UDP, KILL, KILL leader, KILL acceptor and RESTART";
+    "TCP, UDP, DEFAULT, KILL, KILL leader, KILL acceptor and RESTART";
 
 /// In capitals. A comma separates words too, as in a spreadsheet's row.
 std::vector<std::string> words_in(std::string_view line) {
@@ -83,7 +84,13 @@ Result<> ScriptReader::add(std::size_t number, const std::string& read) {
   }
   has_exited_ = request->kind == wire::LineRequest::Kind::exit;
   if (request->kind == wire::LineRequest::Kind::command) {
-    script_.push_back({.number = number, .text = read, .key = request->command.key});
+    const Command& command = request->command;
+    script_.push_back({.number = number,
+                       .text = read,
+                       .key = command.key,
+                       .verb = command.lives_ms > 0 ? fmt::format("PUTFOR {}", command.lives_ms)
+                                                    : std::string{spec_of(command.verb).line.word},
+                       .writes = changes_something(command.verb)});
   } else if (!has_exited_) {
     return Error{"a script can't have a batch"};
   }

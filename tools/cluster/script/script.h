@@ -14,12 +14,25 @@ namespace kv::cluster {
 inline constexpr std::size_t script_bytes_max = std::size_t{16} * 1024 * 1024;
 
 struct ScriptLine {
-  enum class Kind : std::uint8_t { operation, tcp, udp, kill, kill_leader, kill_acceptor, restart };
+  enum class Kind : std::uint8_t {
+    operation,
+    tcp,
+    udp,
+    default_transport,
+    kill,
+    kill_leader,
+    kill_acceptor,
+    restart,
+  };
 
   Kind kind = Kind::operation;
   std::size_t number = 0;  // in the file, from 1
   std::string text;        // an operation's line is unchanged, so that a client can read it
-  std::string key{};       // of an operation
+
+  // Of an operation:
+  std::string key{};
+  std::string verb{};  // the words before the key: "PUT", or "PUTFOR 500"
+  bool writes = false;
 };
 
 /// The lines that do something. It has an operation, and each restart has an earlier kill to undo.

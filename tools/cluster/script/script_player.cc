@@ -13,6 +13,7 @@
 
 #include "common/core/hash.h"
 #include "common/os/process/standard_output.h"
+#include "common/wire/logfmt.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/own_folder.h"
 
@@ -82,7 +83,7 @@ ScriptPlayer::ScriptPlayer(Script script, Cluster& cluster, host::ProcessGuard& 
                .output = [this](std::string_view bytes) { client_output_ += bytes; }}),
       roll_call_(cluster.loop(), std::bind_front(&Cluster::replica, &cluster)),
       pause_(cluster.loop(), [this] { play_next(); }),
-      transport_(cluster.plan().phase == host::Phase::rpc ? "rpc" : "tcp") {}
+      transport_(default_transport()) {}
 
 void ScriptPlayer::start() {
   pause_.arm(full_pause);
@@ -114,7 +115,11 @@ void ScriptPlayer::play(NodeId leader) {
       return ask(leader);
     case Kind::tcp:
     case Kind::udp:
-      transport_ = line().kind == Kind::tcp ? "tcp" : "udp";
+    case Kind::default_transport:
+      transport_ = line().kind == Kind::tcp   ? "tcp"
+                   : line().kind == Kind::udp ? "udp"
+                                              : default_transport();
+      log_line("transport", running().size());
       report("");
       return pause_.arm(Duration{});
     case Kind::kill:
@@ -162,6 +167,7 @@ void ScriptPlayer::on_client_end(const ReplicaProcess::End& end_of_client) {
     return end(Error{fmt::format("the client has ended with {}: {}", end_of_client.how,
                                  end_of_client.last_words)});
   }
+  log_line("operation", running().size(), missing_quorum());
   const std::string result =
       client_output_.substr(begin + 1, client_output_.find('\n', begin + 1) - begin);
   if (const Result<> printed = host::print_now(host::fitted_for(STDOUT_FILENO, result)); !printed) {
@@ -193,6 +199,7 @@ void ScriptPlayer::restart() {
 
 void ScriptPlayer::control(std::string verb, Kill target) {
   if (target.node == NodeId{}) {
+    log_fault(target);
     const bool lacks_role = target.is_of_acceptor && cluster_.plan().phase != host::Phase::paxos;
     report(lacks_role ? "nothing to do: only Paxos has acceptors" : "nothing to do");
     return pause_.arm(Duration{});
@@ -201,10 +208,11 @@ void ScriptPlayer::control(std::string verb, Kill target) {
   if (target.is_of_acceptor) {
     request.words.emplace_back("acceptor");
   }
-  const auto confirm = [this](const Result<std::string>& confirmed) {
+  const auto confirm = [this, target](const Result<std::string>& confirmed) {
     if (!confirmed) {
       return end(confirmed.error());
     }
+    log_fault(target);
     report(*confirmed);
     settle();
   };
@@ -233,6 +241,26 @@ void ScriptPlayer::report(const std::string& result) {
   }
 }
 
+void ScriptPlayer::log_line(std::string_view kind, std::size_t up, std::string_view note) {
+  wire::LogFields fields;
+  fields.add(wire::Event::script_line)
+      .add("line", line().number)
+      .add("lines", script_.size())
+      .add("kind", kind)
+      .add("text", line().kind == Kind::operation ? line().verb : line().text)
+      .add("transport", transport_)
+      .add("up", up)
+      .add("replicas", cluster_.size());
+  cluster_.log_event(Level::info, (note.empty() ? fields : fields.add("note", note)).text());
+}
+
+/// A line about an acceptor counts the acceptors that run, and the other lines the replicas.
+void ScriptPlayer::log_fault(Kill target) {
+  const bool lacks_role = target.is_of_acceptor && cluster_.plan().phase != host::Phase::paxos;
+  log_line("fault", (target.is_of_acceptor ? unharmed() : running()).size(),
+           lacks_role ? "only Paxos has acceptors, which can fail while their replica runs" : "");
+}
+
 void ScriptPlayer::end(const Result<>& result) {
   if (const Cluster::Done done = std::exchange(done_, {})) {
     done(result ? result
@@ -247,6 +275,28 @@ bool ScriptPlayer::can_write() const {
   return unharmed().size() >= (cluster_.elects() ? all / 2 + 1 : all);
 }
 
+/// Says why too few replicas run for this line's operation. Empty if they may suffice.
+std::string ScriptPlayer::missing_quorum() const {
+  const std::size_t all = cluster_.size();
+  if (!has_peers(cluster_.plan().phase) || can_write()) {
+    return "";
+  }
+  if (cluster_.elects()) {
+    return fmt::format("Paxos and Raft need a majority: {} of {} replicas", all / 2 + 1, all);
+  }
+  return line().writes ? fmt::format("a write of two-phase commit needs all {} replicas", all) : "";
+}
+
+std::string ScriptPlayer::default_transport() const {
+  return cluster_.plan().phase == host::Phase::rpc ? "rpc" : "tcp";
+}
+
+std::vector<NodeId> ScriptPlayer::running() const {
+  std::vector<NodeId> nodes = cluster_.members();
+  std::erase_if(nodes, [this](NodeId node) { return cluster_.is_down(node); });
+  return nodes;
+}
+
 std::vector<NodeId> ScriptPlayer::unharmed() const {
   std::vector<NodeId> nodes = cluster_.members();
   for (const Kill& each : kills_) {
@@ -257,12 +307,11 @@ std::vector<NodeId> ScriptPlayer::unharmed() const {
 
 /// Returns `wanted` if it runs, or else the first node that runs. If all are down, returns node 1.
 NodeId ScriptPlayer::running_or_other(NodeId wanted) const {
-  std::vector<NodeId> running = cluster_.members();
-  std::erase_if(running, [this](NodeId node) { return cluster_.is_down(node); });
-  if (std::ranges::count(running, wanted) > 0) {
+  const std::vector<NodeId> nodes = running();
+  if (std::ranges::contains(nodes, wanted)) {
     return wanted;
   }
-  return running.empty() ? NodeId{1} : running.front();
+  return nodes.empty() ? NodeId{1} : nodes.front();
 }
 
 /// As TwoPhaseReplica::home_of() says for a cluster whose members have not changed.

@@ -2,6 +2,8 @@
 //
 // A real client sends each operation, to the leader or to the key's coordinator. So no replica
 // forwards it, wherever chance has put the leader. The clients log into the cluster's client.log.
+// After each line, the cluster logs `script_line`, from which `quintet compare` makes its table.
+// That event has no key and no value, because other users can read the cluster's log.
 #pragma once
 
 #include <cstddef>
@@ -44,9 +46,14 @@ class ScriptPlayer {
   void control(std::string verb, Kill target);
   void settle();
   void report(const std::string& result);
+  void log_line(std::string_view kind, std::size_t up, std::string_view note = {});
+  void log_fault(Kill target);
   void end(const Result<>& result);
 
   bool can_write() const;
+  std::string missing_quorum() const;
+  std::string default_transport() const;
+  std::vector<NodeId> running() const;
   std::vector<NodeId> unharmed() const;
   NodeId running_or_other(NodeId wanted) const;
   NodeId coordinator_of(const std::string& key) const;
