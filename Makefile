@@ -197,9 +197,9 @@ has_script = $(filter command,$(origin SCRIPT))
 has_phases = $(filter command,$(origin PHASES))
 compare: export COMPARE_SCRIPT := $(if $(has_script),$(value SCRIPT))
 compare: export COMPARE_PHASES := $(if $(has_phases),$(value PHASES),1 2 3 4 5)
-compare: $(BUILD)/build.ninja ## compares the runs in logs/; SCRIPT=FILE first plays that file in each phase, or in PHASES='3 4'
-ifneq ($(has_script)$(has_phases),)
-	@MAKE='$(MAKE)' tools/logs/compare_script.sh $(BUILD)
+compare: $(BUILD)/build.ninja ## compares the runs in logs/; SCRIPT=FILE first plays that file in each phase, or in PHASES='3 4'; FLAGS go to their servers
+ifneq ($(has_script)$(has_phases)$(FLAGS),)
+	@MAKE='$(MAKE)' tools/logs/compare_script.sh $(BUILD) $(FLAGS)
 else
 	@$(build) quintet_logs
 	@$(BUILD)/bin/quintet_logs compare logs --html logs/report.html

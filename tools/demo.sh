@@ -233,7 +233,7 @@ for phase in ${phases/etcd/$etcd}; do
   fi
 done
 [ "$played" -gt 0 ] || fail "no server is built: run make first"
-title "$played runs under load, compared"
+title "$played runs, compared by docs/experiment.txt and under load"
 if is_brief 1 && [[ $phases == *[12]* ]]; then
   echo "Phases 1 and 2 ran for only $brief_s s, so their one crash lowers their rates more."
 fi

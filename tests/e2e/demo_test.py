@@ -24,6 +24,7 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     assert not printed.count("pid=|^ready")
     assert not [line for line in demo.lines if len(line) > 80 and str(box.folder) not in line and "skipped" not in line]
 
+    assert re.search(r"^GET colour +lost \(a\) +lost \(a\)$", demo.out, re.M), "the experiment has its table"
     table = table_of(demo)
     assert [(row[0], row[-1]) for row in table] == [("phase1_sockets", "yes"), ("phase2_rpc", "yes")]
     assert all(float(row[WITHOUT_WRITES]) >= 0.3 for row in table), table

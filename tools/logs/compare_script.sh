@@ -1,9 +1,10 @@
 #!/bin/bash
-# compare_script.sh BUILD: the work of `make compare SCRIPT=FILE`, in the root of the tree.
+# compare_script.sh BUILD [FLAG…]: the work of `make compare SCRIPT=FILE`, in the root of the tree.
 # Settings: MAKE, COMPARE_SCRIPT, COMPARE_PHASES.
 set -euo pipefail
 export QUINTET_BIN=$1/bin
 script=${COMPARE_SCRIPT/#\~\//$HOME/} # not every shell expands the ~ in SCRIPT=~/mine.txt
+flags=("${@:2}")
 logs=logs/script
 names=("" phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft)
 
@@ -14,21 +15,53 @@ fail() {
 
 build() { "$MAKE" --no-print-directory script_programs PROGRAMS="$*"; }
 
-[ -n "$script" ] || fail "say which script to play: make compare SCRIPT=docs/experiment.txt"
+# check_flags PHASE: fails unless `quintet cluster` or the phase's server takes each flag, and its value.
+check_flags() {
+  local server=$QUINTET_BIN/phase$1_server known flag wrong
+  known=$("$server" --help && "$QUINTET_BIN/quintet" cluster --help)
+  for flag in "${flags[@]%%=*}"; do
+    [[ $flag != -* || $known == *$'\n'"  $flag "* ]] ||
+      fail "phase $1 has no flag $flag. Check FLAGS, or choose the phases that have it, as in PHASES=4"
+  done
+  wrong=$("$server" "${flags[@]}" --help 2>&1) || fail "FLAGS don't suit phase $1, one of PHASES: ${wrong#*: }"
+}
+
+# show_progress FOLDER: turns the played lines into one line. A terminal sees it count.
+show_progress() {
+  local played=0
+  printf '%s: ' "$1"
+  while read -r _; do
+    played=$((played + 1))
+    [ ! -t 1 ] || printf '\r%s: %s of %s lines ' "$1" "$played" "$lines"
+  done
+  [ -t 1 ] || printf '%s of %s lines' "$played" "$lines"
+  echo
+}
+
+[ -n "$script" ] || fail "PHASES and FLAGS need a script to play: make compare SCRIPT=docs/experiment.txt"
 [ -f "$script" ] || fail "$script is no file. An example is docs/experiment.txt"
 [[ $(realpath "$script") != "$(realpath -m "$logs")"/phase* ]] || fail "the new runs replace $script: play a copy of it"
 [[ $COMPARE_PHASES =~ ^[\ ,]*([1-5]([\ ,]+|$))+$ ]] || fail "PHASES must be numbers from 1 to 5, such as PHASES='3 4'"
 mapfile -t phases < <(grep -o '[1-5]' <<<"$COMPARE_PHASES" | sort -u)
 
+for flag in "${flags[@]%%=*}"; do
+  [[ ! $flag =~ ^(--(phase|script|dir|engine|dry-run|help|version)|-h)$ ]] || fail "FLAGS can't have $flag"
+done
+
 # A wrong line must not cost the time of the servers' build, or the logs of the last script.
 build
-wrong=$("$QUINTET_BIN/quintet" cluster --phase 1 --script "$script" --dry-run 2>&1) || fail "${wrong#quintet cluster: }"
+said=$("$QUINTET_BIN/quintet" cluster --phase 1 --script "$script" --dry-run "${flags[@]}" 2>&1) ||
+  fail "${said#quintet cluster: }"
+lines=${said##* }
 programs=(tcp_client udp_client quintet_logs)
 for phase in "${phases[@]}"; do
   programs+=("phase${phase}_server")
   [ "$phase" -ne 2 ] || programs+=(rpc_client)
 done
 build "${programs[@]}"
+for phase in "${phases[@]}"; do
+  check_flags "$phase"
+done
 
 for name in "${names[@]:1}"; do
   ! "$QUINTET_BIN/quintet" ctl --dir "$logs/$name" status >/dev/null 2>&1 ||
@@ -38,8 +71,7 @@ for name in "${names[@]:1}"; do
   rm -rf "${logs:?}/$name"
 done
 for phase in "${phases[@]}"; do
-  echo "=== $logs/${names[phase]}/server.txt"
-  tools/logs/play.sh "$phase" "$script" "$logs/${names[phase]}"
-  echo
+  tools/logs/play.sh "$phase" "$script" "$logs/${names[phase]}" "${flags[@]}" | show_progress "$logs/${names[phase]}"
 done
+echo
 exec "$QUINTET_BIN/quintet" compare "$logs" --html logs/report.html

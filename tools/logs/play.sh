@@ -1,17 +1,17 @@
 #!/bin/bash
-# play.sh PHASE SCRIPT FOLDER
+# play.sh PHASE SCRIPT FOLDER [FLAG…]
 #
 # Plays a script (see logs/README.md) on a new cluster of this phase, and prints each line with its
 # result. FOLDER must not exist. It gets the logs, server.txt, steps.txt and a copy of the script,
-# but keeps no data. QUINTET_BIN names the folder of the programs.
+# but keeps no data. The flags go to `quintet cluster`. QUINTET_BIN names the folder of the programs.
 set -euo pipefail
-[ $# -eq 3 ] || { echo "usage: $0 PHASE SCRIPT FOLDER (PHASE is 1 to 5, and FOLDER must not exist yet)" >&2; exit 2; }
+[ $# -ge 3 ] || { echo "usage: $0 PHASE SCRIPT FOLDER [FLAG…] (PHASE is 1 to 5, and FOLDER must not exist yet)" >&2; exit 2; }
 quintet=${QUINTET_BIN:-build/bin}/quintet
 phase=$1 script=$2 folder=$3
 
 mkdir -p "$(dirname "$folder")"
 mkdir "$folder"
-"$quintet" cluster --phase "$phase" --script "$script" --dir "$folder" --base-port 0 </dev/null &
+"$quintet" cluster --phase "$phase" --script "$script" --dir "$folder" --base-port 0 "${@:4}" </dev/null &
 cluster=$!
 trap 'kill -TERM $(jobs -p) 2>/dev/null || true; wait; rm -rf "$folder/data"' EXIT
 trap 'exit 130' INT
@@ -20,6 +20,6 @@ wait "$cluster"
 
 sed -i -E "s/ phase=[0-9]+ / phase=$phase /" "$folder/client.log" # clients don't know the phase
 umask 077 # these files have values
-cat "$script" >"$folder/script.txt" # by this, `quintet compare` knows that the run is no load
+cat "$script" >"$folder/script.txt"
 "$quintet" trace "$folder" >"$folder/server.txt"
 "$quintet" trace --steps "$folder" >"$folder/steps.txt"

@@ -72,18 +72,19 @@ fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
   return run.parent_path() / "close_up" / run.filename().concat(ending);
 }
 
-/// Reads the extra runs of `make demo` in which Paxos acceptors fail at random. These runs get no
-/// row in the table, because the other phases did not have such faults.
-std::vector<logs::Group> read_lessons(const std::vector<logs::ReportedRun>& runs) {
-  std::vector<logs::Group> lessons;
+/// Reads the extra runs of `make demo` whose folders have this ending. They get no row among the
+/// runs under load.
+std::vector<logs::Group> read_extra_runs(const std::vector<logs::ReportedRun>& runs,
+                                         std::string_view ending) {
+  std::vector<logs::Group> extra;
   for (const logs::ReportedRun& run : runs) {
-    const fs::path folder = close_up_of(*run.group, "_acceptors");
+    const fs::path folder = close_up_of(*run.group, ending);
     if (std::error_code unknown; !run.row.is_by_hand && fs::is_directory(folder, unknown)) {
-      std::ranges::move(groups_of(logs::find_runs({folder}).runs), std::back_inserter(lessons));
+      std::ranges::move(groups_of(logs::find_runs({folder}).runs), std::back_inserter(extra));
     }
   }
-  read_all(lessons);
-  return lessons;
+  read_all(extra);
+  return extra;
 }
 
 logs::ReportedRun summary_of(const logs::Group& group) {
@@ -92,18 +93,16 @@ logs::ReportedRun summary_of(const logs::Group& group) {
 
 /// Finds a typical write and a typical read of a run, with their protocol steps, and if `draws` is
 /// true also their diagrams. The main run of `make demo` (which has a history file) logs no steps.
-/// So the demo also plays a short script in a separate run, and the operations are taken from that.
-Result<> add_usual_operations(logs::ReportedRun& reported, bool draws) {
+/// So the demo also plays a short script in one of `scripts`, which has the operations.
+Result<> add_usual_operations(logs::ReportedRun& reported, const std::vector<logs::Group>& scripts,
+                              bool draws) {
   const logs::Group& group = *reported.group;
   if (group.phase() == 0 || group.is_foreign()) {
     return {};
   }
-  logs::Group script{group.name(), close_up_of(group, "_steps")};
-  const bool is_demo = group.has_history() && !logs::logs_in(script.folder()).empty();
-  if (Result<> read = is_demo ? script.read_files() : Result<>{}; !read) {
-    return read;
-  }
-  const logs::Group& run = is_demo ? script : group;
+  const auto script =
+      std::ranges::find(scripts, close_up_of(group, "_steps").string(), &logs::Group::folder);
+  const logs::Group& run = script != scripts.end() ? *script : group;
   auto usual = logs::usual_operations_in(logs::logs_among(run.files().readable), run.log());
   if (!usual) {
     return usual.error();
@@ -237,18 +236,26 @@ int compare_command(int argc, const char* const* argv) {
   }
   std::vector<logs::ReportedRun> runs = transformed(judged->groups, summary_of);
   logs::ReportExtras extras{.notes = judged->notes, .lessons = {}};
+  const std::vector<logs::Group> scripts = read_extra_runs(runs, "_steps");
   for (logs::ReportedRun& run : runs) {
-    if (const Result<> added = add_usual_operations(run, !html.empty()); !added) {
+    if (const Result<> added = add_usual_operations(run, scripts, !html.empty()); !added) {
       extras.notes.push_back(added.error().message);
     }
   }
+  const std::vector<logs::Row> rows = transformed(runs, &logs::ReportedRun::row);
+  extras.scripts = script_tables_of(rows);
+  extras.scripts.append_range(script_tables_of(transformed(scripts, logs::row_of)));
   const auto details = html.empty() ? logs::Details::here : logs::Details::in_report;
-  std::printf("%s%s", usual_operations_text(transformed(runs, &logs::ReportedRun::usual)).c_str(),
-              to_text(transformed(runs, &logs::ReportedRun::row), details).c_str());
+  const std::string others = to_text(rows, details);
+  std::printf("%s%s%s%s",
+              usual_operations_text(transformed(runs, &logs::ReportedRun::usual)).c_str(),
+              scripts_text(extras.scripts).c_str(),
+              extras.scripts.empty() || others.starts_with('\n') ? "" : "\n", others.c_str());
   for (const std::string& note : extras.notes) {
     std::printf("%s", logs::paragraph("note: " + note).c_str());
   }
-  const std::vector<logs::Group> lessons = read_lessons(runs);
+  // Only Paxos has acceptors that fail at random, so this run is compared with no other.
+  const std::vector<logs::Group> lessons = read_extra_runs(runs, "_acceptors");
   for (const logs::Group& lesson : lessons) {
     extras.lessons.push_back(summary_of(lesson));
     std::printf("%s", lesson_text(extras.lessons.back().row, details).c_str());

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <ranges>
 #include <set>
 
@@ -339,11 +338,11 @@ Row row_of(const Group& group) {
   if (row.is_sample) {
     row.without_writes_s = row.without_reads_s = std::nullopt;
   }
-  std::error_code unknown;  // play.sh leaves a copy of its script in the folder
-  const bool is_script = std::filesystem::exists(group.folder() + "/script.txt", unknown);
-  row.is_by_hand = !group.has_history() && !row.is_sample && (is_script || !is_load(operations));
-  row.experiment = row.is_by_hand ? experiment_in(group) : Experiment{};
-  row.experiment.is_script = is_script;
+  if (!group.has_history() && !row.is_sample) {
+    PlayedScript script = script_in(group);
+    row.is_by_hand = !script.lines.empty() || !is_load(operations);
+    row.experiment = row.is_by_hand ? experiment_in(group, std::move(script)) : Experiment{};
+  }
   const bool has_costs = !row.is_by_hand && group.server_totals().any();
   if (const Result<> counted = has_costs ? count_costs(group, row) : Result<>{}; !counted) {
     row.notes.push_back("no average cost of a write: " + counted.error().message);

@@ -1,10 +1,18 @@
 #include "tools/logs/compare/experiment.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <array>
+#include <utility>
 
 #include "common/checker/operation.h"
 #include "common/core/hash.h"
+#include "common/core/text/capitals.h"
+#include "common/core/utf8.h"
 #include "tools/logs/model/intervals.h"
+#include "tools/logs/steps/operation_scene.h"
+#include "tools/logs/steps/scene_reader.h"
 
 namespace kv::logs {
 namespace {
@@ -21,7 +29,8 @@ struct KeyState {
     const bool erases = write.verb == Verb::erase || write.expires;
     if (write.status == Status::unknown) {
       (erases ? erased_until : stored_until) = INT64_MAX;
-    } else if (write.status == Status::ok) {
+    } else if (write.status == Status::ok ||
+               (write.status == Status::not_found && write.verb == Verb::erase)) {
       stored_until = std::max(stored_until, put == nullptr ? INT64_MIN : put->when.end);
       erased_until = std::max(erased_until, erases ? write.when.end : INT64_MIN);
       put = erases ? nullptr : &write;
@@ -111,9 +120,109 @@ std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcom
   return has_other_data ? "" : "lost";
 }
 
+// --- scripts -------------------------------------------------------------------------------------
+
+/// Returns the value that a GET has found. Quotes tell it from the other results.
+std::string found_value(const Step& answer) {
+  constexpr std::array<std::string_view, 4> results{"NOT_FOUND", "lost", "refused", "failed"};
+  if (const std::uint64_t bytes = number_in(answer, "value_bytes"); bytes > 0) {
+    return fmt::format("<{} bytes>", bytes);  // the client logs no long value
+  }
+  const std::string value = text_in(answer.rest, "value");
+  return std::ranges::contains(results, value) ? '"' + value + '"' : escaped_word(value);
+}
+
+/// `played` is the cluster's line about an operation. The other two steps are its client's.
+void add_operation(const Step& played, const Step& request, const Step& end, PlayedLine& line) {
+  const std::string title = title_of(request);
+  const std::string_view verb = field_of(request, "verb");
+  const std::string_view result = field_of(end, "result");
+  line.text += title.substr(std::min(title.find(' '), title.size()));
+  if (result == "ok" || result == "not_found" || result == "conflict") {
+    line.result = result == "ok" && verb == "get" ? found_value(end) : in_capitals(result);
+    line.reason.clear();
+  } else if (number_in(played, "up") == 0) {
+    line.result = "no server";
+    line.reason.clear();
+  } else {
+    // A server's own reason names replicas, so it would differ from line to line.
+    if (line.reason.empty() || result == "bad_request" || end.id == Event::not_sent) {
+      line.reason = escaped(text_in(end.rest, "why"));
+    }
+    const bool is_open = result == "unknown" && is_write_verb(verb);
+    line.result = is_open ? "unknown" : end.id == Event::answer ? "refused" : "failed";
+    line.reason.insert(0, is_open ? "the write may or may not have been done: " : "");
+  }
+}
+
+PlayedLine played_line_of(const Step& played, const Step& request, const Step& end) {
+  PlayedLine line{.number = number_in(played, "line"),
+                  .text = escaped(text_in(played.rest, "text")),
+                  .reason = escaped(text_in(played.rest, "note")),
+                  .ended_at = end.at != 0 ? end.at : played.at};
+  if (const std::string_view kind = field_of(played, "kind"); kind == "transport") {
+    line.kind = PlayedLine::Kind::transport;
+    line.result = in_capitals(escaped(field_of(played, "transport")));
+  } else if (kind == "fault") {
+    line.kind = PlayedLine::Kind::fault;
+    line.result = !line.reason.empty() ? "-"
+                                       : fmt::format("{} of {} up", number_in(played, "up"),
+                                                     number_in(played, "replicas"));
+  } else {
+    add_operation(played, request, end, line);
+  }
+  return line;
+}
+
+void mark_as_lost(const Outcome& read, bool is_expected, PlayedScript& script) {
+  const auto line =
+      std::ranges::lower_bound(script.lines, read.when.end, {}, &PlayedLine::ended_at);
+  if (line != script.lines.end() && line->ended_at == read.when.end &&
+      read.status == Status::not_found) {
+    line->result = "lost";
+    line->reason = std::string{"NOT_FOUND, although a write of the key was acknowledged"} +
+                   (is_expected ? ": phases 1 and 2 have no disk" : "");
+  }
+}
+
 }  // namespace
 
-Experiment experiment_in(const Group& run) {
+PlayedScript script_in(const Group& run) {
+  PlayedScript script{.folder = escaped(run.folder())};
+  const auto lines_of = [&run](std::string_view name) {
+    std::vector<std::string> files = run.files().readable;
+    std::erase_if(files, [name](const std::string& path) { return !path.ends_with(name); });
+    Result<std::vector<TimedLine>> lines = lines_in(files);
+    return lines ? std::move(*lines) : std::vector<TimedLine>{};  // the run has a note about that
+  };
+  std::vector<TimedLine> lines = lines_of("/cluster.log");
+  if (std::ranges::none_of(lines, [](const TimedLine& line) {
+        return head_of(fields_of(line.text)).id == Event::script_line;
+      })) {
+    return script;  // the client's log of a load can be large
+  }
+  lines.append_range(lines_of("/client.log"));
+  std::ranges::stable_sort(lines, {}, &TimedLine::at);
+  Step request;
+  Step end;
+  for (const TimedLine& line : lines) {
+    Step step = step_of(line.at, fields_of(line.text));
+    if (step.author == Author::client &&
+        (step.id == Event::request || ends_an_operation(step.id))) {
+      (step.id == Event::request ? request : end) = std::move(step);
+    } else if (step.id == Event::script_line && step.phase == run.phase()) {
+      if (!script.lines.empty() && number_in(step, "line") <= script.lines.back().number) {
+        script.lines.clear();  // another script has begun in the same folder
+      }
+      script.length = number_in(step, "lines");
+      script.lines.push_back(
+          played_line_of(step, std::exchange(request, {}), std::exchange(end, {})));
+    }
+  }
+  return script;
+}
+
+Experiment experiment_in(const Group& run, PlayedScript script) {
   std::vector<Outcome> operations = run.outcomes().all();
   std::erase_if(operations, [](const Outcome& each) {
     return !checker::is_about_one_key(each.verb) || each.status == Status::bad_request;
@@ -126,24 +235,19 @@ Experiment experiment_in(const Group& run) {
   const std::vector<Trouble> down_times = down_times_of(run);
   std::map<std::uint64_t, KeyState> keys;
   Experiment experiment;
-  Micros last_end = INT64_MIN;
   for (const Outcome& operation : operations) {
     KeyState& key = keys[operation.key];
     const bool writes = changes_something(operation.verb);
+    const bool reads = !writes || operation.status == Status::not_found;
     std::string_view outcome;
     bool reads_after_restart = false;
     for (const Trouble& down : down_times) {
       outcome = has_asked_dead_replica(run, down, operation) ? Experiment::dead_replica
                 : outcome.empty()                            ? outcome_during(down, operation)
                                                              : outcome;
-      reads_after_restart |= !writes && key.put != nullptr &&
+      reads_after_restart |= reads && key.put != nullptr &&
                              Interval{key.put->when.end, operation.when.end}.has(down.restarts_at);
     }
-    if (outcome == Experiment::dead_replica) {
-      experiment.unasked.push_back(
-          {last_end, &operation == &operations.back() ? INT64_MAX : (&operation)[1].when.begin});
-    }
-    last_end = std::max(last_end, operation.when.end);
     const bool has_failed = !is_good(operation.status);
     if (!outcome.empty()) {
       ++(writes ? experiment.writes : experiment.reads)[outcome];
@@ -151,12 +255,18 @@ Experiment experiment_in(const Group& run) {
       ++(reads_after_restart ? experiment.earlier_writes[failure_of(operation)]
                              : experiment.other_failures);
     }
+    if (reads_after_restart && !has_failed) {
+      const std::string_view fate = fate_of_put(run, key, operation);
+      ++experiment.earlier_writes[fate];
+      if (fate.starts_with("lost")) {
+        mark_as_lost(operation, fate == Experiment::lost_as_expected, script);
+      }
+    }
     if (writes) {
       key.add(operation);
-    } else if (reads_after_restart && !has_failed) {
-      ++experiment.earlier_writes[fate_of_put(run, key, operation)];
     }
   }
+  experiment.script = std::move(script);
   experiment.earlier_writes.erase("");
   return experiment;
 }

@@ -1,6 +1,6 @@
 // The course asks students to kill a server by hand, send requests, and restart the server. This
 // file finds the results in the logs: what happened to writes and reads while the server was down,
-// and whether earlier writes survived its restart.
+// and whether earlier writes survived its restart. For a script, it also finds each line's result.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,24 @@
 #include "tools/logs/compare/compare_group.h"
 
 namespace kv::logs {
+
+/// A line of a script, with its result in one run. The texts are printable.
+struct PlayedLine {
+  enum class Kind : std::uint8_t { operation, transport, fault };
+
+  Kind kind = Kind::operation;
+  std::uint64_t number = 0;  // in the script's file
+  std::string text{};
+  std::string result{};  // "OK", a value, "refused" or "4 of 5 up"
+  std::string reason{};  // empty if the result needs none
+  Micros ended_at = 0;
+};
+
+struct PlayedScript {
+  std::string folder;
+  std::vector<PlayedLine> lines{};  // empty if no script has played the run
+  std::uint64_t length = 0;         // more than the size of `lines` if the script was interrupted
+};
 
 struct Experiment {
   /// One cell of the table: how often each outcome, such as "refused", occurred. The cell is empty
@@ -27,9 +45,7 @@ struct Experiment {
   /// Whether earlier writes survived a restart. Each read of a key that was written before the
   /// restart counts once.
   Cell earlier_writes;
-  bool is_script = false;  // a script has played the run
-  /// The sorted times in which the user asked only a dead replica. The chart leaves them blank.
-  std::vector<Interval> unasked;
+  PlayedScript script;
   std::uint64_t other_failures = 0;  // operations that failed while no server was down
 
   static bool is_tried(const Cell& cell) { return cell.size() > cell.count(dead_replica); }
@@ -38,9 +54,13 @@ struct Experiment {
   }
 };
 
+/// Reads the run's last script from the logs of its cluster and its client.
+PlayedScript script_in(const Group& run);
+
 /// Counts how writes and reads ended while a server was down, and whether earlier writes survived
-/// its restart. A server counts as down after a crash, and while all servers are stopped.
-Experiment experiment_in(const Group& run);
+/// its restart. A server counts as down after a crash, and while all servers are stopped. The
+/// lines of `script` that miss an earlier write get the result "lost".
+Experiment experiment_in(const Group& run, PlayedScript script);
 
 /// Returns the words for a cell: {"not tried"}, or {"refused"}, or {"2 done", "1 refused"}.
 std::vector<std::string> words_of(const Experiment::Cell& cell);

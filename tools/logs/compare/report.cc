@@ -75,6 +75,7 @@ json::object json_of(const Row& row) {
   object["other_messages_per_second"] = json::value_from(row.other_messages_per_second);
   object["notes"] = json::array(row.notes.begin(), row.notes.end());
   object["by_hand"] = row.is_by_hand;
+  object["by_script"] = !row.experiment.script.lines.empty();
   object["write_while_down"] = joined(words_of(row.experiment.writes), ", ");
   object["read_while_down"] = joined(words_of(row.experiment.reads), ", ");
   object["earlier_write"] = joined(words_of(row.experiment.earlier_writes), ", ");
@@ -127,23 +128,25 @@ json::array json_of(const std::vector<Interval>& times, const Interval& span) {
 }
 
 /// Adds to `object` the times in which clients sent requests, and the outages. Times in which the
-/// servers logged only a sample, or the user asked only a dead replica, are left out of both lists.
-void add_availability(json::object& object, const Group& group, const Experiment& experiment) {
+/// servers logged only a sample are left out of both lists. A script or a run by hand has no
+/// outages, because its operations are too few to show when one begins or ends.
+void add_availability(json::object& object, const Group& group, bool is_by_hand) {
   const OperationStats& operations = group.operations();
   const Interval span = group.load_span();
   const std::vector<Interval> unseen = group.unseen_times();
-  const std::vector<Interval>& blank = unseen.empty() ? experiment.unasked : unseen;
   const auto asked = [&](const Standstills& requests) {
     std::vector<Interval> times;
     for (const Interval& busy : operations.spans()) {
       std::ranges::copy(requests.asked_within(busy), std::back_inserter(times));
     }
-    return json_of(without(united(std::move(times)), blank), span);
+    return json_of(without(united(std::move(times)), unseen), span);
   };
   object["reads_asked"] = asked(operations.reads());
   object["writes_asked"] = asked(operations.writes());
-  object["read_outages"] = json_of(without(operations.read_outages(), blank), span);
-  object["write_outages"] = json_of(without(operations.write_outages(), blank), span);
+  object["read_outages"] =
+      is_by_hand ? json::array{} : json_of(without(operations.read_outages(), unseen), span);
+  object["write_outages"] =
+      is_by_hand ? json::array{} : json_of(without(operations.write_outages(), unseen), span);
   object["unseen"] =
       json_of(without(unseen, {{INT64_MIN, span.begin}, {span.end, INT64_MAX}}), span);
 }
@@ -159,7 +162,7 @@ json::object json_of(const ReportedRun& run) {
   object["nodes"] = group.nodes();
   object["series"] = json_of(series, span);
   object["troubles"] = json_of(group.log().timeline().faults(), span);
-  add_availability(object, group, run.row.experiment);
+  add_availability(object, group, run.row.is_by_hand);
   json::array leaders;
   for (const auto& [node, election] : group.log().timeline().leaders()) {
     if (span.has(election.end)) {
@@ -290,6 +293,12 @@ std::string html_text_of(std::string text) {
   return boost::replace_all_copy(text, "@", "&#64;");
 }
 
+json::object script_json(const ScriptTable& table) {
+  return {{"folders", json::value_from(table.folders)},
+          {"rows", json::value_from(table.rows)},
+          {"notes", json::value_from(table.notes)}};
+}
+
 json::object report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   const std::string shared_put = shared_put_of(transformed(runs, &ReportedRun::usual));
   json::array list;
@@ -314,6 +323,7 @@ json::object report_json(const std::vector<ReportedRun>& runs, const ReportExtra
   }
   return {{"runs", std::move(list)},
           {"lessons", json::value_from(transformed(extras.lessons, lesson_json))},
+          {"scripts", json::value_from(transformed(extras.scripts, script_json))},
           {"subject", subject_json(runs, extras)},
           {"notes", json::array(extras.notes.begin(), extras.notes.end())}};
 }

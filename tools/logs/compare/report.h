@@ -44,6 +44,7 @@ struct ReportExtras {
   std::vector<std::string> notes;
   std::vector<ReportedRun> lessons;  // runs in which acceptors failed at random
   std::optional<ReportSubject> subject{};
+  std::vector<ScriptTable> scripts{};
 };
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});

@@ -110,16 +110,20 @@ function drawFaults(chart, run, top) {
   }
 }
 
-/** Draws a row for each run: when writes and reads were possible, its verdict, and its faults. */
+/**
+ * Draws a row for each run under load: when writes and reads were possible, its verdict, and its
+ * faults. The operations of a script or a run by hand are too few to show an outage.
+ */
 function drawBars() {
+  const loads = runs.filter(run => !run.by_hand);
   const name = isNarrow(byId("bars", HTMLElement).clientWidth) ? 16 : 0, row = 52 + name / 2;
-  const chart = newChart("bars", runs.length * row + 24, 12), { draw, width } = chart;
-  drawTimeAxis(chart, 0, runs.length * row);
-  runs.forEach((run, r) => {
-    const top = r * row + (name || 6);
+  const chart = newChart("bars", loads.length * row + 24, 12), { draw, width } = chart;
+  drawTimeAxis(chart, 0, loads.length * row);
+  loads.forEach((run, r) => {
+    const top = r * row + (name || 6), color = hue(runs.indexOf(run));
     draw.font = "bold 13px system-ui, sans-serif";
-    if (name) drawLabel(draw, run.name, left, top - 8, "left", hue(r));
-    else drawLabel(draw, run.name, left - 10, top + 6, "right", hue(r));
+    if (name) drawLabel(draw, run.name, left, top - 8, "left", color);
+    else drawLabel(draw, run.name, left - 10, top + 6, "right", color);
     draw.font = "11px system-ui, sans-serif";
     drawLabel(draw, verdictText(run), name ? width - right : left - 10, top + (name ? -8 : 21),
               "right", style(run.verdict === 1 ? "--bad" : "--soft"));
@@ -127,7 +131,7 @@ function drawBars() {
     drawFaults(chart, run, top);
   });
   addTooltip(chart, event => {
-    const run = runs[Math.floor(event.offsetY / row)], ms = msOf(event.offsetX, width);
+    const run = loads[Math.floor(event.offsetY / row)], ms = msOf(event.offsetX, width);
     const bucket = run && bucketsOf(run).find(([at]) => ms >= at && ms < at + run.width_ms);
     if (!bucket || ms < 0) return "";
     const [, reads, writes, refused] = bucket;

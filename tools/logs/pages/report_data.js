@@ -27,7 +27,7 @@
  * @property {Trouble[]} troubles
  * @property {Interval[]} reads_asked
  * @property {Interval[]} writes_asked
- * @property {Interval[]} read_outages the times in which reads failed, in time order
+ * @property {Interval[]} read_outages the times in which reads failed, in time order; empty by hand
  * @property {Interval[]} write_outages
  * @property {Interval[]} unseen the times in which only a sample of the operations was logged
  * @property {[atMs: number, node: number][]} leaders
@@ -46,6 +46,7 @@
  * @property {string[]} notes
  * @property {boolean} forgot the server has no disk, and lost data when it was killed
  * @property {boolean} by_hand the operations were typed by hand or by a script, so the rates mean nothing
+ * @property {boolean} by_script a script has played the run
  * @property {string} write_while_down in a run by hand, how writes ended while a server was down
  * @property {string} read_while_down
  * @property {string} earlier_write
@@ -89,8 +90,16 @@ const columns = {
  * @property {number} load_began_ms the time from the start of the run to its first request
  */
 
-/** @type {{ runs: Run[], lessons: Lesson[], notes: string[], subject: Subject | null }} */
-const { runs: allRuns, lessons, notes, subject } =
+/**
+ * The lines of a script against the phases. A row of one cell stands for folded lines.
+ * @typedef {{ folders: string[], rows: string[][], notes: string[] }} ScriptTable
+ */
+
+/**
+ * @type {{ runs: Run[], lessons: Lesson[], scripts: ScriptTable[], notes: string[],
+ *          subject: Subject | null }}
+ */
+const { runs: allRuns, lessons, scripts, notes, subject } =
     JSON.parse(byId("data", HTMLElement).textContent);
 /** The runs that the charts show. */
 const runs = subject ? [allRuns[subject.run]] : allRuns;

@@ -68,7 +68,8 @@ if (subject) {
   byId("command", HTMLElement).textContent = subject.command;
   byId("details", HTMLElement).textContent = subject.details;
 } else {
-  addTable("by-hand", allRuns.filter(run => run.by_hand), byHandColumns);
+  addScripts();
+  addTable("by-hand", allRuns.filter(isTyped), byHandColumns);
   addSources();
   addLines();
   addSteps();

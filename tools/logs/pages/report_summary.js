@@ -99,9 +99,12 @@ function sourceText(shown) {
       (areExtra ? ". The cards show other runs, under load, and so have other times." : "");
 }
 
+/** @param {Run} run */
+const isTyped = run => run.by_hand && !run.by_script;
+
 /** Names the runs of each section, and hides the parts about loads if all runs were by hand. */
 function addSources() {
-  const kinds = { all: runs, byHand: runs.filter(run => run.by_hand),
+  const kinds = { all: runs, byHand: runs.filter(isTyped),
                   loads: runs.filter(run => !run.by_hand) };
   for (const [kind, shown] of Object.entries(kinds)) {
     for (const line of document.querySelectorAll(`[data-runs=${kind}]`)) {
@@ -110,6 +113,27 @@ function addSources() {
   }
   for (const part of document.querySelectorAll(".of-loads")) {
     part.toggleAttribute("hidden", kinds.loads.length === 0);
+  }
+  byId("without-loads", HTMLElement).hidden = kinds.loads.length > 0;
+}
+
+/** Adds a table for each script, with a column for each phase that has played it. */
+function addScripts() {
+  const section = byId("scripts", HTMLElement);
+  section.hidden = scripts.length === 0;
+  for (const { folders, rows, notes } of scripts) {
+    const table = make("table", undefined, "script"), scroll = make("div", undefined, "scroll");
+    rows.forEach((row, i) => {
+      const cells = row.map(text => Object.assign(make(i ? "td" : "th", text), { title: text }));
+      if (row.length === 1) cells[0].colSpan = folders.length + 1;
+      table.appendChild(make("tr")).append(...cells);
+    });
+    scroll.append(table);
+    section.append(make("p", sourceText(folders.map(folder => ({ folder }))), "source"), scroll,
+                   ...notes.map(note => make("p", note, "soft small note")));
+  }
+  if (scripts.length > 1) {
+    section.append(make("p", "Runs of different scripts, or of one phase, get no common table."));
   }
 }
 
