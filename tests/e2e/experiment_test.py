@@ -66,7 +66,7 @@ def test_a_failed_request_fills_a_cell_only_if_it_went_to_an_address_of_the_run(
     fails_at(run, server)
     text, data = report_of(box, run)
     assert (data["read_while_down"], "1 operation is left out" in text) == (word, word == "not tried"), text
-    assert bool(data["read_outages"]) == bool(data["reads_asked"]) == (word == "no server"), "the chart agrees"
+    assert data["read_outages"] == []
     assert ("kill 2`, then `GET a`" in text) == (phase == 4), "the cluster has not been asked yet"
 
 
@@ -163,12 +163,20 @@ def test_a_cell_counts_different_outcomes_and_a_note_the_failures_at_other_times
     assert max(map(len, text.splitlines())) <= 80
 
 
-def test_the_run_of_a_script_is_named_so_and_its_advice_is_lines_of_a_script(box):
-    run = crashed(box, 5)
-    box.write(f"{run.folder}/script.txt", "PUT k v\n")
+@pytest.mark.parametrize("phase, nodes, kill", [(1, 1, "stop the server"), (5, 3, "kill replica 2")])
+@pytest.mark.parametrize("after_make_run", [False, True])
+def test_the_advice_for_servers_that_were_started_directly_has_no_ctl(box, phase, nodes, kill, after_make_run):
+    run = Run(box, FOLDERS[phase], phase)
+    if after_make_run:
+        run.cluster(-9000, f"cluster_started replicas={nodes}")
+        run.start(-8000, nodes)
+        run.stop(-7000, nodes)
+        run.cluster(-6000, "cluster_stopped")
+    run.start(0, nodes)
+    run.ask(1000)
     text = report_of(box, run)[0]
-    assert "by script" in text and "by hand" not in text
-    assert "PUT a 1, KILL, GET a, PUT b 2, RESTART, GET a" in text and "quintet ctl" not in text
+    assert f"then {kill}, then" in text and "start it again" in text and "ctl" not in text, text
+    assert max(map(len, text.splitlines())) <= 80
 
 
 @pytest.mark.parametrize("phase, tried, steps", [

@@ -290,10 +290,11 @@ std::string experiment_table(const std::vector<Row>& rows) {
 }
 
 /// Returns the commands that the user should type to fill the table's "not tried" cells. Covers the
-/// runs with replicas if `of_clusters` is true, and otherwise the runs with a single server.
-std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
-  std::erase_if(rows, [of_clusters](const Row& it) {
-    return it.experiment.is_complete() || it.has_replicas != of_clusters;
+/// runs whose `has_replicas` is `of_clusters`, and whose `has_control` is `by_ctl`.
+std::string missing_steps_text(std::vector<Row> rows, bool of_clusters, bool by_ctl) {
+  std::erase_if(rows, [of_clusters, by_ctl](const Row& it) {
+    return it.experiment.is_complete() || it.has_replicas != of_clusters ||
+           it.experiment.has_control != by_ctl;
   });
   const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
     const auto lacks = [cell](const Row& row) {
@@ -303,15 +304,19 @@ std::string missing_steps_text(std::vector<Row> rows, bool of_clusters) {
   };
   // In a cluster, kill node 2, because the user's client talks to node 1.
   const std::string node = of_clusters ? " 2`" : " 1`";
+  const std::string kill = by_ctl        ? "`quintet ctl kill" + node
+                           : of_clusters ? "kill replica 2"
+                                         : "stop the server";
+  const std::string restart =
+      by_ctl ? "`quintet ctl restart" + node : "start it again in the same way";
   const std::string steps =
-      unless_tried(&Experiment::earlier_writes, "`PUT a 1`, then ") + "`quintet ctl kill" + node +
+      unless_tried(&Experiment::earlier_writes, "`PUT a 1`, then ") + kill +
       unless_tried(&Experiment::reads, ", then `GET a`") +
       unless_tried(&Experiment::writes, ", then `PUT b 2`") +
-      unless_tried(&Experiment::earlier_writes,
-                   ",\n    then `quintet ctl restart" + node + ", then `GET a`");
-  const std::string head = "not tried: type these in " +
-                           joined(transformed(rows, &Row::name), ", ") +
-                           "; ctl commands in a shell, the rest in a client:";
+      unless_tried(&Experiment::earlier_writes, ",\n    then " + restart + ", then `GET a`");
+  const std::string head =
+      "not tried: type these in " + joined(transformed(rows, &Row::name), ", ") +
+      (by_ctl ? "; ctl commands in a shell, the rest in a client:" : ", in a client:");
   return rows.empty() ? "" : wrapped("  ", head, 4, comparison_columns) + "    " + steps + "\n";
 }
 
@@ -331,7 +336,8 @@ std::string by_hand_text(const std::vector<Row>& rows) {
                 "the client asked the one that was down; others may serve") +
          legend("unknown", "the client cannot tell whether that write was done") +
          legend("waited", "the answer came only after the server's restart") +
-         missing_steps_text(rows, false) + missing_steps_text(rows, true);
+         missing_steps_text(rows, false, true) + missing_steps_text(rows, true, true) +
+         missing_steps_text(rows, false, false) + missing_steps_text(rows, true, false);
 }
 
 // --- runs under load -----------------------------------------------------------------------------

@@ -267,6 +267,9 @@ Experiment experiment_in(const Group& run, PlayedScript script) {
     }
   }
   experiment.script = std::move(script);
+  experiment.has_control = std::ranges::none_of(run.share().unwatched, [&run](const Step& step) {
+    return step.at >= run.share().store_starts.back();
+  });
   experiment.earlier_writes.erase("");
   return experiment;
 }
