@@ -90,7 +90,7 @@ const tests = {
     assert.deepEqual(numbers, ["0.4 s", "96.2", "2 ms", "–", "–"]);
   },
 
-  async "runs by hand show one PUT's lines side by side as text, name their folders, and have no figures of loads"(browser) {
+  async "runs by hand show one PUT's lines unbroken and as text, name their folders, and have no figures of loads"(browser) {
     const logs = mkdtempSync(join(tmpdir(), "quintet-by-hand-"));
     try {
       for (const phase of [1, 2]) {
@@ -104,13 +104,33 @@ const tests = {
       }
       spawnSync("build/bin/quintet", ["compare", logs, "--html", join(logs, "report.html")]);
       await browser.go(`file://${logs}/report.html`);
-      const columns = await browser.value(`[...document.querySelectorAll(".lines > div")].map((each) =>
-        ({ top: each.offsetTop, text: each.innerText }))`);
-      assert.ok(columns.length === 2 && columns[0].top === columns[1].top);
-      columns.forEach((column) => assert.match(column.text, /node 1 +request\sPUT k <img\/src=x> {2}y.*answer.*OK/s));
+      const quotes = await browser.value(`[...document.querySelectorAll(".lines ol")].map((each) => each.innerText)`);
+      assert.equal(quotes.length, 2);
+      quotes.forEach((quote) => assert.match(quote, /node 1 +request +PUT k <img\/src=x> {2}y.*answer.*OK/s));
+      assert.equal(await browser.value("document.getElementById('bars').checkVisibility()"), false);
+      await browser.send("Emulation.setDeviceMetricsOverride", { width: 375, height: 740, deviceScaleFactor: 2, mobile: true });
+      const heights = await browser.value(`[...document.querySelectorAll(".lines li")].map((each) => each.offsetHeight)`);
+      assert.ok(Math.max(...heights) < 20, `${heights}`);
       const page = await browser.value("document.body.innerText");
       assert.ok(page.includes(`From the runs phase1_made, phase2_made in ${logs}/`), page);
       assert.doesNotMatch(page, /without writes|per second|a second|stood still|median write/);
+    } finally {
+      rmSync(logs, { recursive: true });
+    }
+  },
+
+  async "a script's table is on the first screen, and its keys and values stay text"(browser) {
+    const logs = mkdtempSync(join(tmpdir(), "quintet-script-"));
+    try {
+      writeFileSync(join(logs, "s"), "PUT k <img/src=x></script>\nGET k\nKILL\nRESTART\nGET k\n");
+      spawnSync("tools/logs/play.sh", ["1", join(logs, "s"), join(logs, "phase1_sockets")]);
+      spawnSync("build/bin/quintet", ["compare", logs, "--html", join(logs, "report.html")]);
+      await browser.go(`file://${logs}/report.html`);
+      const text = await browser.value("document.getElementById('scripts').innerText");
+      assert.match(text, /GET k\s<img\/src=x><\/script>\n.*GET k\slost \(a\).*no disk/s);
+      assert.equal(await browser.value("document.images.length"), 0);
+      assert.ok(await browser.value("document.getElementById('scripts').getBoundingClientRect().bottom < innerHeight"));
+      assert.doesNotMatch(await browser.value("document.body.innerText"), /The experiment|When were writes/);
     } finally {
       rmSync(logs, { recursive: true });
     }

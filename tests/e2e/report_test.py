@@ -1,4 +1,5 @@
 """Runs `quintet compare` on generated logs with known events, and checks the table and the report's data."""
+import json
 import re
 import signal
 import socket
@@ -251,15 +252,32 @@ def test_the_chart_includes_the_writes_before_a_long_pause_and_no_time_is_negati
         paxos.ask(30 * 86_400_000 + 100 * i)
     run = report_of(box, paxos)[1]
     assert sum(bucket[2] for bucket in run["series"]) == run["writes"] == 21
-    assert run["length_ms"] / run["width_ms"] <= 6000 and run["write_outages"] == [[0, 600]]
+    assert run["length_ms"] / run["width_ms"] <= 6000 and run["writes_asked"][0] == [0, 600]
     assert "sent at 0.00 s," in box.quintet("trace", "logs", "--op", first).out
     assert "sent at 0.50 s before the start," in box.quintet("trace", "logs", "--op", "early.1").out
 
 
-def test_typed_writes_that_are_refused_one_after_the_other_form_one_outage(box, paxos):
-    for ms, result in (1000, "ok"), (2000, "unavailable"), (3000, "unavailable"), (4000, "ok"):
-        paxos.ask(ms, result=result)
-    assert report_of(box, paxos)[1]["write_outages"] == [[1000, 2002]]
+@pytest.mark.parametrize("by_hand", [True, False])
+def test_only_a_load_has_outages_and_these_end_with_their_failed_requests(box, paxos, by_hand):
+    writes = (1000, "ok"), (2000, "unavailable"), (3000, "unavailable"), (4000, "ok")
+    if by_hand:
+        for ms, result in writes:
+            paxos.ask(ms, result=result)
+    else:
+        paxos.history([(ms, "put", result, 1) for ms, result in writes])
+    assert report_of(box, paxos)[1]["write_outages"] == ([] if by_hand else [[1000, 1002], [2000, 2002]])
+
+
+def test_the_sentence_about_failing_acceptors_adds_up_the_outages_of_its_chart(box, paxos, loaded):
+    lesson = Run(box, "close_up/phase4_paxos_acceptors", 4)
+    lesson.operations = 10
+    for ms in range(0, 3000, 5):
+        if ms % 500 == 100 or not 100 < ms % 500 <= 300:
+            lesson.ask(ms, took=200 if ms % 500 == 100 else 1)
+    report_of(box, paxos, lesson)
+    [data] = json.loads(re.search(r'id="data">(.*?)</script>', (box / "report.html").read_text(), re.S)[1])["lessons"]
+    assert round(sum(end - begin for begin, end in data["write_outages"]), -2) == 1200
+    assert "stood still for 1.2 s in all" in data["words"]
 
 
 def test_a_delete_that_changes_nothing_does_not_end_an_outage_of_writes(box, paxos):
@@ -315,7 +333,7 @@ def test_a_fault_that_leaves_the_cost_as_it_is_gets_no_note(box):
     assert "not the usual cost" not in text
 
 
-def test_the_lines_side_by_side_are_of_a_put_that_the_runs_share(box):
+def test_the_quoted_lines_are_of_a_put_that_the_runs_share(box):
     one, two = Run(box, "phase1_sockets", 1), Run(box, "phase2_rpc", 2)
     one.ask(1000, key="alone")
     one.ask(2000, key="colour")
@@ -361,6 +379,20 @@ def test_the_example_write_is_one_that_all_replicas_have_applied(box):
         for node in nodes:
             run.server(ms + 0.5, f"apply op={op} index={index} term=1", node)
     assert "PUT whole v" in report_of(box, run)[1]["one_write"]["lines"]
+
+
+def test_the_report_quotes_one_piece_of_server_txt(box):
+    run = raft_run(box)
+    op = run.ask(4000)
+    run.server(4000.05, f"propose op={op} index=3 term=1")
+    exchange(run, 4000, "append_entries first=3 last=3 term=1", "appended match=3 term=1")
+    run.server(4000.4, "commit term=1 index=3")
+    for node, ms in (1, 4000.5), (2, 4040), (3, 4040):
+        run.server(ms, f"apply op={op} index=3 term=1", node)
+    run.server(4020, "role_died role=raft", 2)
+    run.ask(4300, "get")
+    lines = report_of(box, run)[1]["one_write"]["lines"]
+    assert lines in box.quintet("trace", "logs").out and lines.count(" apply ") == 3 and "GET" not in lines, lines
 
 
 def test_the_example_read_is_not_one_at_a_replica_that_catches_up(box):

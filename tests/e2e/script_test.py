@@ -106,8 +106,8 @@ def test_wrong_flags_are_refused_before_the_last_scripts_logs_are_deleted(
 @pytest.mark.parametrize("settings", [["FLAGS=--leader none"], ["SCRIPT=s", "FLAGS=--leader none"]])
 def test_make_compare_hands_on_its_flags(box, settings):
     box.write("build/build.ninja", "")
-    planned = box.run("make", "-n", "-f", ROOT / "Makefile", "-o", "build/build.ninja", "MAKE=true", "compare", *settings,
-                      status=None)
+    planned = box.run("make", "-n", "-f", ROOT / "Makefile", "-o", "build/build.ninja", "MAKE=true", "compare",
+                      *settings, status=None)
     assert "compare_script.sh build --leader none" in planned.out
 
 

@@ -169,21 +169,11 @@ std::vector<Interval> Standstills::each_within(const std::vector<Interval>& span
 
 std::vector<Interval> Standstills::failures_within(const std::vector<Interval>& spans,
                                                    Micros least) const {
-  std::vector<Interval> failures;
+  std::vector<Interval> failures = each_within(spans, least);
   for (const Interval& span : spans) {
-    std::vector<Interval> times = each_within({span}, least);
     for (const Interval& asked : asked_within(span)) {
       if (good_.first_from(asked.begin) > asked.end) {
-        times.push_back({asked.begin, asked.end + open_.precision()});
-      }
-    }
-    const std::size_t of_earlier_spans = failures.size();
-    for (const Interval& time : united(std::move(times))) {
-      if (failures.size() > of_earlier_spans &&
-          good_.first_from(failures.back().end) > time.begin) {
-        failures.back().end = time.end;
-      } else {
-        failures.push_back(time);
+        failures.push_back({asked.begin, asked.end + open_.precision()});
       }
     }
   }

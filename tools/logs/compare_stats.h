@@ -116,8 +116,7 @@ class Standstills {
   /// a single success lies between them.
   std::vector<Interval> each_within(const std::vector<Interval>& spans, Micros least) const;
   /// Returns the standstills that each_within() finds, and also the times of isolated failed
-  /// requests, however quickly they failed. Two failures with no success between them are joined
-  /// into one interval.
+  /// requests, however quickly they failed.
   std::vector<Interval> failures_within(const std::vector<Interval>& spans, Micros least) const;
   /// Returns the times in `span` in which clients waited, or paused for less than `outage_min`.
   std::vector<Interval> asked_within(const Interval& span) const;

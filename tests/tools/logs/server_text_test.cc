@@ -71,23 +71,6 @@ BOOST_AUTO_TEST_CASE(a_write_has_each_replicas_part_and_counts_resends_but_has_n
              "node 1  answer   PUT k blue: OK, after 4.10 ms\n");
 }
 
-BOOST_AUTO_TEST_CASE(one_operation_has_the_same_lines_as_in_the_whole_text) {
-  RunLog log;
-  Fields fields = raft_write;
-  fields.emplace_back("node=1 event=propose op=d.1 index=3 term=1");
-  const std::vector<TimedLine> lines = lines_of(5, fields);
-  for (const TimedLine& line : lines) {
-    log.add(line.text);
-  }
-  log.take_until(INT64_MAX);
-  const Interval when{lines.front().at, lines.back().at};
-  const std::string own = server_text_of(
-      {.id = "c.1", .when = when, .run = {.phase = 5}, .lines_until = when.end}, log);
-  std::string whole;
-  make_server_text(lines_of(5, raft_write), [&whole](const std::string& line) { whole += line; });
-  BOOST_TEST(own == whole.substr(whole.find("12:00:00.001  node 1")));
-}
-
 BOOST_AUTO_TEST_CASE(a_record_is_on_disk_only_after_a_sync) {
   Fields fields = raft_write;
   std::erase(fields, "node=2 event=sync records=1");

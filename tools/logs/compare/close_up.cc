@@ -9,6 +9,7 @@
 #include "common/core/transformed.h"
 #include "common/kv/names.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/steps/server_text.h"
 #include "tools/logs/trace/causes.h"
 
 namespace kv::logs {
@@ -16,6 +17,8 @@ namespace {
 
 constexpr std::size_t slowest_shown = 4;
 constexpr std::size_t failed_shown = 2;
+/// A log line can change the lines of server.txt that are up to this much older.
+constexpr Micros later_lines_us = 2'000'000;
 
 /// Picks the slowest operations, followed by some that failed.
 std::vector<Notable> unusual_among(const SlowOperations& operations) {
@@ -87,6 +90,21 @@ Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<No
                          .folder = run.folder()});
   }
   return close_ups;
+}
+
+Result<std::vector<std::string>> read_server_text(const Group& run, const UsualOperations& usual) {
+  Micros end =
+      std::max(usual.write ? usual.write->when.end : 0, usual.read ? usual.read->when.end : 0);
+  for (const auto& [title, put] : usual.puts) {
+    end = std::max(end, put.when.end);
+  }
+  const auto lines = lines_in(logs_among(run.files().readable), end + later_lines_us);
+  if (!lines) {
+    return lines.error();
+  }
+  std::vector<std::string> text;
+  make_server_text(*lines, [&text](const std::string& line) { text.push_back(line); });
+  return text;
 }
 
 Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {

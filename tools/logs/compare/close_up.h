@@ -10,6 +10,7 @@
 
 #include "common/core/result.h"
 #include "tools/logs/compare/compare_group.h"
+#include "tools/logs/steps/usual_operations.h"
 #include "tools/logs/trace/trace.h"
 
 namespace kv::logs {
@@ -29,6 +30,10 @@ struct CloseUp {
 /// count from `zero`, or else from the first request. Fails if a file can't be read.
 Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
                                           std::optional<Micros> zero = {});
+
+/// Returns the lines of the run's server.txt, from its start until after these operations. Fails if
+/// a file can't be read.
+Result<std::vector<std::string>> read_server_text(const Group& run, const UsualOperations& usual);
 
 /// Returns close-ups of the slowest operations of the run in `folder`, and of one or two that were
 /// refused or have an unknown outcome.

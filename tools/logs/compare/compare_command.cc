@@ -92,8 +92,9 @@ logs::ReportedRun summary_of(const logs::Group& group) {
 }
 
 /// Finds a typical write and a typical read of a run, with their protocol steps, and if `draws` is
-/// true also their diagrams. The main run of `make demo` (which has a history file) logs no steps.
-/// So the demo also plays a short script in one of `scripts`, which has the operations.
+/// true also their diagrams and their lines of server.txt. The main run of `make demo` (which has a
+/// history file) logs no steps. So the demo also plays a short script in one of `scripts`, which
+/// has the operations.
 Result<> add_usual_operations(logs::ReportedRun& reported, const std::vector<logs::Group>& scripts,
                               bool draws) {
   const logs::Group& group = *reported.group;
@@ -109,16 +110,21 @@ Result<> add_usual_operations(logs::ReportedRun& reported, const std::vector<log
   }
   reported.usual = std::move(*usual);
   reported.usual.folder = run.folder();
+  if (!draws) {
+    return {};
+  }
   std::vector<logs::Notable> drawn;
   for (const auto* const each : {&reported.usual.write, &reported.usual.read}) {
-    if (draws && run.has_replicas() && *each && (*each)->fault.empty()) {
+    if (run.has_replicas() && *each && (*each)->fault.empty()) {
       drawn.push_back({.op = (*each)->scene.op});
     }
   }
   auto close_ups = look_closely(run, drawn);
-  if (!close_ups) {
-    return close_ups.error();
+  auto text = read_server_text(run, reported.usual);
+  if (!close_ups || !text) {
+    return !close_ups ? close_ups.error() : text.error();
   }
+  reported.server_text = std::move(*text);
   reported.close_ups = std::move(*close_ups);
   std::ranges::for_each(reported.close_ups, [](logs::CloseUp& each) { each.is_usual = true; });
   return {};
@@ -258,7 +264,7 @@ int compare_command(int argc, const char* const* argv) {
   const std::vector<logs::Group> lessons = read_extra_runs(runs, "_acceptors");
   for (const logs::Group& lesson : lessons) {
     extras.lessons.push_back(summary_of(lesson));
-    std::printf("%s", lesson_text(extras.lessons.back().row, details).c_str());
+    std::printf("%s", lesson_text(extras.lessons.back().row).c_str());
   }
   if (!html.empty()) {
     if (const Result<> written = write_page(html, std::move(runs), std::move(extras)); !written) {

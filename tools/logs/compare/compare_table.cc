@@ -519,9 +519,8 @@ std::string to_text(const std::vector<Row>& rows, Details details) {
   return text;
 }
 
-std::string lesson_text(const Row& row, Details details) {
-  const std::string words = details == Details::here ? lesson_of(row) : short_lesson_of(row) + ".";
-  return paragraph("close_up/" + row.name + ", a separate run: " + words) +
+std::string lesson_text(const Row& row) {
+  return paragraph("close_up/" + row.name + ", a separate run: " + lesson_of(row)) +
          (row.linearizable.verdict == Verdict::no ? proof_text(row.linearizable) : "");
 }
 

@@ -38,7 +38,7 @@ std::string scripts_text(const std::vector<ScriptTable>& tables);
 std::string to_text(const std::vector<Row>& rows, Details details = Details::here);
 
 /// Summarizes a run in which acceptors failed at random.
-std::string lesson_text(const Row& row, Details details);
+std::string lesson_text(const Row& row);
 
 /// Wraps the words, and indents all lines after the first.
 std::string paragraph(std::string_view words);

@@ -180,7 +180,7 @@ void mark_as_lost(const Outcome& read, bool is_expected, PlayedScript& script) {
   if (line != script.lines.end() && line->ended_at == read.when.end &&
       read.status == Status::not_found) {
     line->result = "lost";
-    line->reason = std::string{"NOT_FOUND, although a write of the key was acknowledged"} +
+    line->reason = std::string{"NOT_FOUND, although a write was acknowledged"} +
                    (is_expected ? ": phases 1 and 2 have no disk" : "");
   }
 }

@@ -46,7 +46,7 @@ struct Experiment {
   /// restart counts once.
   Cell earlier_writes;
   PlayedScript script;
-  bool has_control = true;  // `quintet ctl` can reach the run's latest servers
+  bool has_control = true;           // `quintet ctl` can reach the run's latest servers
   std::uint64_t other_failures = 0;  // operations that failed while no server was down
 
   static bool is_tried(const Cell& cell) { return cell.size() > cell.count(dead_replica); }

@@ -1,9 +1,12 @@
 #include "tools/logs/compare/report.h"
 
+#include <fmt/chrono.h>
+
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <iterator>
+#include <ranges>
 
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
@@ -27,6 +30,8 @@ constexpr std::int64_t page_buckets_max = 6000;
 // Limits for the chart that draws the operations of a linearizability violation as bars:
 constexpr std::size_t bar_value_bytes_max = 24;
 constexpr std::size_t bar_faults_max = 4;
+/// Under load, many lines of server.txt fall into the time of one operation.
+constexpr std::size_t quoted_lines_max = 40;
 
 double milliseconds_from(Micros at, Micros zero) {
   return static_cast<double>(at - zero) * 1e-3;
@@ -186,7 +191,17 @@ json::object json_of(const ReportedRun& run) {
 json::object lesson_json(const ReportedRun& run) {
   const Interval span = run.group->load_span();
   json::object object = json_of(run);
-  object["words"] = lesson_of(run.row);
+  std::string words = lesson_of(run.row);
+  if (!run.row.is_sample) {
+    // The chart marks these outages. `without_writes_s` would leave out the short ones.
+    const Micros outages = total_length(run.group->operations().write_outages());
+    words += fmt::format(" {} writes and {} reads succeeded.", run.row.writes.answered,
+                         run.row.reads.answered);
+    words += run.row.is_by_hand ? ""
+                                : fmt::format(" Writes stood still for {:.1f} s in all.",
+                                              static_cast<double>(outages) * 1e-6);
+  }
+  object["words"] = words;
   object["dead"] = json_of(run.group->log().timeline().dead_roles(Role::acceptor), span);
   return object;
 }
@@ -253,7 +268,21 @@ json::object proof_json(const ReportedRun& run) {
   return data;
 }
 
-json::value usual_json(const std::optional<UsualOperation>& usual, const std::string& folder) {
+/// Returns the lines of server.txt whose time of day is within `when`.
+std::string quote_of(const std::vector<std::string>& text, const Interval& when) {
+  const auto time_of_day = [](Micros at) {
+    return fmt::format("{:%T}.{:03}", fmt::gmtime(static_cast<std::time_t>(at / 1'000'000)),
+                       at / 1000 % 1000);
+  };
+  const auto is_within = [first = time_of_day(when.begin),
+                          last = time_of_day(when.end)](std::string_view line) {
+    return line >= first && line.substr(0, last.size()) <= last;
+  };
+  return text | std::views::filter(is_within) | std::views::take(quoted_lines_max) |
+         std::views::join | std::ranges::to<std::string>();
+}
+
+json::value usual_json(const std::optional<UsualOperation>& usual, const ReportedRun& run) {
   if (!usual) {
     return {};
   }
@@ -265,9 +294,9 @@ json::value usual_json(const std::optional<UsualOperation>& usual, const std::st
                       {"forwarding", usual->forwarding},
                       {"syncs", usual->scene.syncs},
                       {"steps", std::move(steps)},
-                      {"lines", usual->lines},
+                      {"lines", quote_of(run.server_text, usual->when)},
                       {"fault", usual->fault},
-                      {"folder", escaped(folder)}};
+                      {"folder", escaped(run.usual.folder)}};
 }
 
 /// Returns the data about the program that `quintet judge` tested, or null if the report is a plain
@@ -314,11 +343,11 @@ json::object report_json(const std::vector<ReportedRun>& runs, const ReportExtra
     object["near"] = std::move(near);
     object["proof"] = run.around_proof.empty() ? json::value() : proof_json(run);
     object["proof_bars"] = proof_bars_json(run);
-    object["one_write"] = usual_json(run.usual.write, run.usual.folder);
+    object["one_write"] = usual_json(run.usual.write, run);
     const auto shared = run.usual.puts.find(shared_put);
-    object["shared_write"] = usual_json(
-        shared == run.usual.puts.end() ? run.usual.write : shared->second, run.usual.folder);
-    object["one_read"] = usual_json(run.usual.read, run.usual.folder);
+    object["shared_write"] =
+        usual_json(shared == run.usual.puts.end() ? run.usual.write : shared->second, run);
+    object["one_read"] = usual_json(run.usual.read, run);
     list.push_back(std::move(object));
   }
   return {{"runs", std::move(list)},

@@ -21,6 +21,7 @@ struct ReportedRun {
   /// The demo's `close_ups` and `usual` come from its short extra runs, which log every step.
   std::vector<CloseUp> close_ups{};
   UsualOperations usual{};
+  std::vector<std::string> server_text{};  // from read_server_text()
   /// The messages sent around the time of a wrong answer, from read_steps_around_proof().
   std::vector<Step> around_proof{};
 };

@@ -150,23 +150,13 @@ std::string rate_text(const Speed& speed) {
                      speed.answered > 0 && speed.per_second < 10 ? 1 : 0);
 }
 
-std::string short_lesson_of(const Row& row) {
+std::string lesson_of(const Row& row) {
   const std::string answers = row.linearizable.verdict == Verdict::yes ? "Every answer was right"
                               : row.linearizable.verdict == Verdict::no
                                   ? "The answers contradict each other"
                                   : "The logs don't show whether the answers were right";
-  return fmt::format("Acceptor threads failed {} at random, and restarted. {}",
+  return fmt::format("Acceptor threads failed {} at random, and restarted. {}.",
                      times_text(row.acceptors_failed), answers);
-}
-
-std::string lesson_of(const Row& row) {
-  if (row.is_sample) {
-    return short_lesson_of(row) + ".";
-  }
-  return fmt::format(
-      "{}: {} writes and {} reads succeeded. Writes stood still for {:.1f} s in all.",
-      short_lesson_of(row), row.writes.answered, row.reads.answered,
-      row.without_writes_s.value_or(0));
 }
 
 std::string figures_of(const Row& row) {

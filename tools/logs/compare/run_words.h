@@ -26,9 +26,7 @@ Advice advice_of(const Row& row);
 /// no disk, so they are expected to lose data then.
 bool forgot_as_expected(const Row& row);
 
-/// These two functions summarize a run in which Paxos acceptors failed at random. The short form
-/// has two sentences, and the long form adds the run's numbers.
-std::string short_lesson_of(const Row& row);
+/// Summarizes a run in which Paxos acceptors failed at random.
 std::string lesson_of(const Row& row);
 
 /// Formats the operations per second, rounded for people.

@@ -256,5 +256,7 @@ function drawLesson(run, i) {
   const most = Math.max(1, ...run.series.map(bucket => bucket[2]));
   draw.fillStyle = shades.both[0];
   run.series.forEach(([ms, , writes]) => bar(ms, ms + run.width_ms, 60, -56 * writes / most));
+  draw.fillStyle = shades.none[0];
+  run.write_outages.forEach(([begin, end]) => bar(begin, end, 61, 4));
   view = shared;
 }

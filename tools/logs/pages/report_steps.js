@@ -1,4 +1,4 @@
-// Shows one write and one read of each phase, with the phases side by side.
+// Shows one write and one read of each phase.
 
 /**
  * Adds a heading, and a column for each run that has this kind of operation.
@@ -23,20 +23,10 @@ function addColumns(id, title, kind, itemsOf) {
   }
 }
 
-/**
- * A column is too narrow for a line of server.txt, so the details go below the time, node and event.
- * @param {string} line
- */
-function lineItem(line) {
-  const item = make("li"), parts = line.match(/^(\S+)( +\S+(?: \d+)? +)(\S+(?: \S+)?) {2,}(.*)$/);
-  item.append(...(parts ? [make("small", parts[1]), parts[2], make("b", parts[3]),
-                           make("span", parts[4])] : [line]));
-  return item;
-}
-
+/** A line of server.txt needs the page's whole width, so these phases stand below each other. */
 function addLines() {
   addColumns("lines", "One write in each phase's server.txt", "shared_write",
-             ({ lines }) => lines.split("\n").filter(Boolean).map(lineItem));
+             ({ lines }) => lines.split("\n").filter(Boolean).map(line => make("li", line)));
 }
 
 /** @param {UsualOperation} operation */

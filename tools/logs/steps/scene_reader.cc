@@ -456,12 +456,14 @@ void SceneReader::add_scene(Scene scene) {
   scenes_.push_back(std::move(scene));
 }
 
-Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files) {
+Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files, Micros until) {
   std::vector<TimedLine> lines;
   SeenLines seen;  // a client's lines are also in the run's client.log, and users keep copies
   std::size_t bytes = 0;
+  Micros previous = INT64_MIN;
   const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
-    if (bytes <= finished_log_bytes_max && !seen.again(line)) {
+    if (std::min(at, std::exchange(previous, at)) <= until && bytes <= finished_log_bytes_max &&
+        !seen.again(line)) {
       bytes += line.size();
       lines.push_back({at, std::string{line}});
     }

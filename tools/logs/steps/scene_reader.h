@@ -144,9 +144,10 @@ struct TimedLine {
 };
 /// The limit on the total size of the lines that lines_in() returns.
 inline constexpr std::size_t finished_log_bytes_max = std::size_t{1024} * 1024 * 1024;
-/// Returns the lines of these logs in time order, without copies. Fails if a file can't be read, or
-/// beyond `finished_log_bytes_max`.
-Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files);
+/// Returns the lines of these logs in time order, without copies. Each file ends with its first
+/// line after `until`. Fails if a file can't be read, or beyond `finished_log_bytes_max`.
+Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files,
+                                        Micros until = INT64_MAX);
 
 struct RunLines {
   std::span<const TimedLine> lines;

@@ -6,7 +6,6 @@
 #include <csignal>
 #include <map>
 #include <optional>
-#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -38,9 +37,7 @@ std::string reason_suffix(const Step& step) {
 
 class ServerText {
  public:
-  /// If `is_whole`, the text names the phase and the date, first and after each midnight.
-  ServerText(TextSink take, bool is_whole, bool is_diskless)
-      : take_(std::move(take)), is_whole_(is_whole), is_diskless_(is_diskless) {}
+  explicit ServerText(TextSink take) : take_(std::move(take)) {}
 
   /// Pass all lines to learn(). Then, for each run, call begin(), pass its lines to describe(), and
   /// call finish().
@@ -112,8 +109,6 @@ class ServerText {
   bool describe_records(const Step& step, const std::function<bool(const Record&)>& is_confirmed);
 
   const TextSink take_;
-  const bool is_whole_;
-  const bool is_diskless_;
   OperationFinder finder_;
   RunLog log_;
   FaultWords faults_;
@@ -188,7 +183,7 @@ void ServerText::print_until(Micros until) {
     for (std::string& text : std::exchange(notes_.heading, {})) {
       print({0, "log", std::move(text)});
     }
-    if (is_whole_ && std::exchange(day_, at / day) != at / day) {
+    if (std::exchange(day_, at / day) != at / day) {
       print({0, "log", fmt::format("The date is {:%F}, and times are in UTC.", utc)});
     }
     print(line);
@@ -503,7 +498,7 @@ bool ServerText::describe_records(const Step& step,
     if (!is_confirmed(each)) {
       return each.at < step.at - record_timeout;
     }
-    const bool is_synced = node.synced_at >= each.at && !is_diskless_ && !log_.facts().is_diskless;
+    const bool is_synced = node.synced_at >= each.at && !log_.facts().is_diskless;
     add(step, is_synced ? "on disk" : "store", each.text);
     return true;
   });
@@ -554,7 +549,7 @@ void ServerText::describe_message(const Step& step, const Message& message) {
 }  // namespace
 
 void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take) {
-  ServerText text{take, true, false};
+  ServerText text{take};
   for (const TimedLine& line : lines) {
     if (const Event event = head_of(fields_of(line.text)).id;
         event != Event::send && event != Event::receive && event != Event::sync) {
@@ -573,31 +568,6 @@ void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take)
     }
     text.finish(end);
   }
-}
-
-std::string server_text_of(const LoggedOperation& operation, const RunLog& log) {
-  const OperationSteps steps = steps_of(operation, log);
-  std::set<const Step*> own{steps.own.begin(), steps.own.end()};
-  for (const LoggedAttempt& attempt : steps.attempts) {
-    own.insert(attempt.lines.begin(), attempt.lines.end());
-  }
-  std::set<std::pair<std::uint32_t, std::uint64_t>> messages;
-  for (const Claim& claim : scene_of(operation, log).claims) {
-    messages.emplace(claim.from, claim.number);
-  }
-  std::string lines;
-  ServerText text{[&lines](const std::string& line) { lines += line; }, false,
-                  operation.run.is_diskless};
-  for (const auto pass : {&ServerText::learn, &ServerText::describe}) {
-    for (const Step& step : steps.window) {
-      if (step.op == operation.id || own.contains(&step) || step.id == Event::sync ||
-          (step.id == Event::send && messages.contains({step.node, number_in(step, "msg")}))) {
-        (text.*pass)(step);
-      }
-    }
-  }
-  text.finish(0);
-  return lines;
 }
 
 }  // namespace kv::logs

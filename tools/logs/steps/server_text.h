@@ -24,7 +24,4 @@ using TextSink = std::function<void(const std::string& line)>;
 /// Passes each line of the text to `take`, with its line end. `lines` must be in time order.
 void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take);
 
-/// Returns the lines of the text that belong to one operation.
-std::string server_text_of(const LoggedOperation& operation, const RunLog& log);
-
 }  // namespace kv::logs

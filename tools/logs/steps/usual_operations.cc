@@ -16,7 +16,6 @@
 #include "tools/logs/model/intervals.h"
 #include "tools/logs/steps/link_words.h"
 #include "tools/logs/steps/operation_scene.h"
-#include "tools/logs/steps/server_text.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::logs {
@@ -184,18 +183,35 @@ Result<> add_lines_around(const std::vector<Candidate>& candidates,
   return {};
 }
 
+/// Sets the time of the operation's steps. Returns the nodes that have applied or decided it.
+NodeSet follow_steps(const OperationSteps& steps, UsualOperation& usual) {
+  std::vector<const Step*> own = steps.own;
+  for (const LoggedAttempt& attempt : steps.attempts) {
+    own.append_range(attempt.lines);
+  }
+  usual.when = steps.at_server;
+  NodeSet applied;
+  for (const Step* const step : own) {
+    usual.when.end = std::max(usual.when.end, step->at);
+    applied.insert(step->duty == Duty::applies || step->duty == Duty::decides ? step->node : 0);
+  }
+  for (const Claim& claim : usual.scene.claims) {
+    usual.when.end = std::max(usual.when.end, claim.fact == Fact::message ? claim.at : 0);
+  }
+  return applied;
+}
+
 constexpr int candidate_score_max = 15;
 
 /// Scores how typical an operation is: 8 points if no fault affected it, 4 if it is a PUT or a GET,
 /// 2 if no replica's `apply` is missing, and 1 if its client asked the leader or coordinator. In
 /// phase 2 that point is given for using RPC instead, because RPC is what the phase teaches.
-int candidate_score(const UsualOperation& usual, const NodeSet& members) {
+int candidate_score(const UsualOperation& usual, const NodeSet& members, const NodeSet& applied) {
   const Scene& scene = usual.scene;
   const bool is_plain = !scene.writes || scene.title.starts_with("PUT ");
   const bool is_direct = scene.phase == 2 ? scene.transport == "RPC" : usual.forwarding == 0;
-  const bool is_whole = std::ranges::all_of(members, [&](std::uint32_t node) {
-    return !scene.writes || usual.lines.contains(node_text(node) + "  apply  ");
-  });
+  const bool is_whole =
+      !scene.writes || scene.phase <= 2 || std::ranges::includes(applied, members);
   const bool is_calm = usual.fault.empty();
   return (is_calm ? 8 : 0) + (is_plain ? 4 : 0) + (is_whole ? 2 : 0) + (is_direct ? 1 : 0);
 }
@@ -265,8 +281,8 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     for (const Claim& claim : found.scene.claims) {
       found.forwarding += is_forwarding(claim) ? claim.cost : 0;
     }
-    found.lines = server_text_of(each.operation, run);
-    found.score = candidate_score(found, run.timeline().members_at(when.end, 0));
+    const NodeSet applied = follow_steps(steps_of(each.operation, run), found);
+    found.score = candidate_score(found, run.timeline().members_at(when.end, 0), applied);
     if (found.scene.has_cost && found.scene.title.starts_with("PUT ") &&
         found.score > usual.puts[found.scene.title].score) {
       usual.puts[found.scene.title] = found;

@@ -25,8 +25,8 @@ struct UsualOperation {
   /// Why the operation did not have the usual number of messages and syncs, such as "the acceptor
   /// of node 2 was dead". Empty if the cost is the usual one.
   std::string fault;
-  std::string lines{};  // the operation's lines of server.txt
-  int score = 0;        // how typical the operation is; more is better
+  Interval when{};  // from its request to its last step at any replica
+  int score = 0;    // how typical the operation is; more is better
 };
 
 /// The typical write and read of a run. `write` or `read` is empty if the logs don't show the
