@@ -424,7 +424,7 @@ bool Truth::can_confirm(const logs::NodeSet& some, std::uint32_t leader,
 bool Truth::won_while_leaving(std::uint32_t node, const std::string& ballot, Micros by) const {
   return phase == 4 && was(node, {0, by}, [&](const NodeState& state) {
            if (state.round != ballot || state.voters.empty() ||
-               state.voters.back().contains(node)) {
+               (!is_leaderless && state.voters.back().contains(node))) {
              return false;
            }
            logs::NodeSet promised{node};

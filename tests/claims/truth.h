@@ -110,7 +110,7 @@ struct Truth {
   bool can_confirm(const logs::NodeSet& some, std::uint32_t leader,
                    const logs::Interval& when) const;
   /// A removed proposer of Paxos gets its majority and gives up in one step, so no state shows
-  /// that.
+  /// that. Without a leader, a proposer does the same if an acceptor then refuses it.
   bool won_while_leaving(std::uint32_t node, const std::string& ballot, Micros by) const;
   /// Two-phase commit: each other member has its yes on disk.
   bool has_all_votes(const logs::Claim& decision) const;

@@ -281,7 +281,8 @@ void ClaimFinder::add_ballots() {
     if ((step.id == Event::adopt || step.id == Event::follow) && is_waiting(step.node, step.at)) {
       add_once(claim_of_election(step));
     } else if (step.id == Event::leader && ballots.contains(step.round)) {
-      add(claim_of_victory(step, steps_.log.cluster(), ballots[step.round]));
+      // In the simulator, the proposer's `accept` messages have the same time.
+      add(claim_of_victory(step, steps_.log.cluster(), ballots[step.round])).shown_at = step.at - 1;
     }
   }
 }
