@@ -122,7 +122,9 @@ Instant RequestLog::read_clock() {
                                          const Command& command, const ReplyView& reply,
                                          Instant asked_at) {
   const Duration took = read_clock() - asked_at;
-  LineWriter line = begin(Level::info, client.address.size());
+  const bool has_why = reply.status >= Status::bad_request && !reply.why.empty();
+  LineWriter line =
+      begin(Level::info, client.address.size() + (has_why ? quoted_bytes_max(reply.why) : 0));
   line.text(wire::event_field(wire::Event::answer)).text(" op=").id(client, number, command.origin);
   line.text(" to=").text(client.address);
   line.text(" transport=").text(client.transport);
@@ -132,6 +134,9 @@ Instant RequestLog::read_clock() {
     line.text(" bytes=").number(reply.value.size());
   }
   line.text(" us=").number(static_cast<std::uint64_t>(took.count()));
+  if (has_why) [[unlikely]] {
+    line.text(" why=").value(reply.why);
+  }
   end(Level::info, line);
 }
 #pragma GCC diagnostic pop

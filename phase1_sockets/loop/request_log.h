@@ -5,6 +5,7 @@
 //
 // `op` is the client's ID. A request without one gets a name from the loop or a number from its
 // connection. The log shows keys, quoted where needed. It never shows values or invalid bytes.
+// The answer to a request that has failed ends with the reason: `why="the key is in doubt"`.
 #pragma once
 
 #include <cstdint>

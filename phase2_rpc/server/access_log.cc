@@ -10,6 +10,7 @@
 #include "common/wire/fields.h"
 #include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
+#include "phase2_rpc/kv_methods.h"
 
 namespace kv::rpc {
 namespace {
@@ -26,6 +27,15 @@ struct FirstKey {
 struct FirstStatus {
   Status status = Status::ok;
   static void fields(auto& self, auto& visit) { visit("status", self.status); }
+};
+/// The start of the answer to a scan or a watch, which has no value before its reason.
+struct StatusAndWhy {
+  Status status = Status::ok;
+  std::string why;
+  static void fields(auto& self, auto& visit) {
+    visit("status", self.status);
+    visit("why", self.why);
+  }
 };
 
 /// Skips the key and the value of an encoded Put, which wire::decode() would copy.
@@ -69,13 +79,25 @@ void begin(std::string& line, wire::Event event, std::string_view to_or_from,
   }
 }
 
-std::string_view result_of(const CallContext& context, const CallResult& result) {
-  if (result.code == Code::ok && context.method.starts_with(store_prefix)) {
-    if (const auto first = wire::decode<FirstStatus>(result.body)) {
-      return name_of(first->status);
-    }
+/// Returns nothing if the call has failed, or is not one of the store's.
+std::optional<Status> store_status_of(const CallContext& context, const CallResult& result) {
+  if (result.code != Code::ok || !context.method.starts_with(store_prefix)) {
+    return std::nullopt;
   }
-  return name_of(result.code);
+  return wire::decode<FirstStatus>(result.body).transform([](auto first) { return first.status; });
+}
+
+std::string store_reason_of(const CallContext& context, const CallResult& result) {
+  if (context.method == kv_scan.name || context.method == kv_watch.name) {
+    return wire::decode<StatusAndWhy>(result.body).value_or(StatusAndWhy{}).why;
+  }
+  return wire::decode<Reply>(result.body).value_or(Reply{}).why;
+}
+
+void add_why(std::string& line, std::string_view why) {
+  if (!why.empty()) {
+    wire::append_logfmt_value(line.append(" why="), why);
+  }
 }
 
 }  // namespace
@@ -173,9 +195,15 @@ void AccessLog::answer(const CallContext& context, const CallResult& result, Dur
   Pen& pen = *pens_[context.caller.connection % pen_count];
   const MutexLock lock{pen.mutex};
   begin(pen.line, wire::Event::answer, " to=", context);
-  pen.line.append(" result=").append(result_of(context, result));
+  const std::optional<Status> status = store_status_of(context, result);
+  pen.line.append(" result=").append(status ? name_of(*status) : name_of(result.code));
   add_microseconds(pen.line, " us=", took);
   add_thread(pen.line);
+  if (result.code != Code::ok) [[unlikely]] {
+    add_why(pen.line, result.why);
+  } else if (status >= Status::bad_request) [[unlikely]] {
+    add_why(pen.line, store_reason_of(context, result));
+  }
   end_line(pen, Level::info);
 }
 

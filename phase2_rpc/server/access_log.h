@@ -7,7 +7,8 @@
 //     thread=worker-2
 //
 // `op` is the client's ID; a call without one gets its connection and number. Calls between
-// replicas are not logged here, since replicas log their own messages.
+// replicas are not logged here, since replicas log their own messages. The answer to a call that
+// has failed ends with the reason, `why`.
 #pragma once
 
 #include <array>
