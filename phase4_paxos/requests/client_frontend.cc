@@ -59,7 +59,7 @@ void ClientFrontend::request(Instant now, RequestId id, const Command& command,
     return output.answer(id, {});
   }
   if (bytes_ > options_.frontend_bytes_max) {
-    return output.answer(id, refusal(Status::unavailable, "too many commands wait for a leader"));
+    return output.answer(id, refusal(Status::unavailable, "too many commands wait to be chosen"));
   }
   check_at_ = std::min(check_at_, now + options_.resend_after);
   if (may_read_alone(now, command)) {
@@ -185,7 +185,11 @@ void ClientFrontend::tick(Instant now, RoleOutput& output) {
     ask(now, output);
   }
   if (now >= check_at_) {
-    give_up(now - options_.command_timeout, "there is no leader", "no majority answers", output);
+    const char* const why_unsent = !booted_ || !may_vote_ ? "this replica may not vote yet"
+                                   : has_proposer(now)
+                                       ? "earlier requests still wait for a majority"
+                                       : "there is no leader";
+    give_up(now - options_.command_timeout, why_unsent, "no majority answers", output);
     send_again(now, false, output);
     check_at_ = waits() ? now + options_.resend_after : never;
   }
@@ -295,19 +299,22 @@ void ClientFrontend::give_up(Instant oldest, const char* why_here, const char* w
     }
   }
   drop_closed();
-  const auto refuse_reads = [&](const Reads& reads) {
+  const auto refuse_reads = [&](const Reads& reads, const char* why) {
     for (std::size_t i = reads.done; i < reads.reads.size(); ++i) {
-      answer_read(reads.reads[i], refusal(Status::unavailable, why_away), output);
+      answer_read(reads.reads[i], refusal(Status::unavailable, why), output);
     }
   };
   if (!reads_.reads.empty() && reads_.since <= oldest) {
-    refuse_reads(std::exchange(reads_, {}));
+    refuse_reads(std::exchange(reads_, {}), why_here);
   }
   if (asked_ && asked_->since <= oldest) {
-    refuse_reads(*std::exchange(asked_, std::nullopt));
+    refuse_reads(*std::exchange(asked_, std::nullopt), why_away);
   }
+  // A majority has confirmed these reads. Unless they are abandoned, the learner here is too slow.
+  const char* const why_late =
+      oldest == never ? why_away : "this replica has not caught up in time";
   for (; !answered_.empty() && answered_.front().since <= oldest; answered_.pop_front()) {
-    refuse_reads(answered_.front());
+    refuse_reads(answered_.front(), why_late);
   }
 }
 

@@ -321,7 +321,7 @@ void ForwardedWrites::expire(Instant now, Effects& out) {
                                                   : "the leader did not answer in time";
       finish(each,
              each.maybe_taken ? outcome(Status::unknown, why)
-                              : outcome(Status::unavailable, "there is no leader"),
+                              : outcome(Status::unavailable, "no leader took the write in time"),
              out);
     } else if (!each.unsent && !each.leaders_result &&
                now - each.asked >= options_.ask_again_after && !each.is_in_doubt(forwarded_in_) &&

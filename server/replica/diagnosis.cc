@@ -129,23 +129,58 @@ std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
   return founding && voters > 1 ? 1 + majority(voters - 1) : majority(voters);
 }
 
-std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
-  const std::string remedy = absent.flags_suspected
-                                 ? ". A missing replica refuses this replica's connections: this "
-                                   "replica's standard error says why"
-                             : absent.network_suspected ? ", unless the network is cut or slow"
-                                                        : "";
-  if (quorum == Quorum::all) {
-    return fmt::format("two-phase commit needs all {} replicas: start or resume {}{}", needed,
-                       replicas_text(absent.missing), remedy);
-  }
+/// Once a 2PC cluster is founded, a replica answers reads from its own data, as long as half of all
+/// members grant it a lease. It counts itself.
+std::size_t replicas_for_lease(std::size_t voters) {
+  return (voters + 1) / 2;
+}
+
+/// Returns advice that ends a sentence, such as "start or resume replica 3".
+std::string remedy_for(const Absences& absent, std::string_view whom) {
+  return fmt::format("start or resume {}{}", whom,
+                     absent.flags_suspected
+                         ? ". A missing replica refuses this replica's connections: this "
+                           "replica's standard error says why"
+                     : absent.network_suspected ? ", unless the network is cut or slow"
+                                                : "");
+}
+
+/// `subject` needs `needed` of the voters, and has fewer.
+std::string why_quorum_lacks(const Absences& absent, std::string_view subject, std::size_t needed) {
   const std::size_t present = absent.voters - absent.missing.size();
-  return fmt::format(
-      "{}: {}. {} needs {} of {}: start or resume {}{}",
-      present < majority(absent.voters) ? "no majority" : "too few replicas",
-      replicas_do_not(absent.missing, "answer"),
-      needed > majority(absent.voters) ? "The first start" : "The cluster", needed, absent.voters,
-      absent.missing.size() == 1 ? "it" : fmt::format("{} of them", needed - present), remedy);
+  const std::string whom =
+      absent.missing.size() == 1 ? "it" : fmt::format("{} of them", needed - present);
+  return fmt::format("{}: {}. {} needs {} of {}: {}",
+                     present < majority(absent.voters) ? "no majority" : "too few replicas",
+                     replicas_do_not(absent.missing, "answer"), subject, needed, absent.voters,
+                     remedy_for(absent, whom));
+}
+
+std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
+  if (quorum == Quorum::all) {
+    return fmt::format("two-phase commit needs all {} replicas: {}", needed,
+                       remedy_for(absent, replicas_text(absent.missing)));
+  }
+  return why_quorum_lacks(
+      absent, needed > majority(absent.voters) ? "The first start" : "The cluster", needed);
+}
+
+/// Returns the outage of a 2PC cluster in which some voters are missing. A read needs all of them
+/// only for the cluster's first start.
+host::Outage two_phase_outage(const Absences& absent, bool founding) {
+  const std::string why = why_too_few(Quorum::all, absent, absent.voters);
+  if (founding) {
+    return {.why = why, .refuses = true, .why_for_reads = "the first start of " + why};
+  }
+  const std::size_t needed = replicas_for_lease(absent.voters);
+  if (absent.voters - absent.missing.size() < needed) {
+    return {
+        .why = why, .refuses = true, .why_for_reads = why_quorum_lacks(absent, "A read", needed)};
+  }
+  // A read can still fail, for example while a missing coordinator keeps its key in doubt.
+  return {.why = why,
+          .why_for_reads = replicas_do_not(absent.missing, "answer") + ": " +
+                           remedy_for(absent, absent.missing.size() == 1 ? "it" : "them")};
 }
 
 std::string explained(const Error& refusal) {
@@ -386,13 +421,13 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
       present - (founding ? absent.not_calling.size() + absent.empty.size() : 0) >= needed) {
     return {};
   }
-  // Once a 2PC cluster is founded, a replica can answer reads from its own data, without asking the
-  // other replicas, as long as half of all members grant it a lease.
-  const bool gets_lease = 2 * present >= absent.voters;
+  if (setup.quorum == Quorum::all && present < needed) {
+    return two_phase_outage(absent, founding);
+  }
   return {.why = present < needed             ? why_too_few(setup.quorum, absent, needed)
                  : absent.not_calling.empty() ? why_founders_are_empty(setup, absent.empty)
                                               : why_peers_do_not_call(setup, absent.not_calling),
-          .refuses = setup.quorum == Quorum::majority || founding || !gets_lease};
+          .refuses = true};
 }
 
 std::string log_fields_of(const Advice& advice) {

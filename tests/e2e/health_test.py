@@ -47,10 +47,11 @@ def test_a_replica_that_is_cut_off_answers_its_clients_and_closes_their_connecti
     assert writer.read() == idle.read() == memcached.read() == ""
     reason = "needs all 3 replicas" if phase == 3 else "no majority: replicas"
     becomes_unhealthy(replica, reason)
-    assert reason in line.ask("GET k")
+    read_reason = "A read needs 2 of 3" if phase == 3 else reason
+    assert read_reason in line.ask("GET k")
     late = box.keep(replica.talk("resp"))
-    for answer in late.ask("PING"), late.ask("GET k"):
-        assert answer.startswith("-CLUSTERDOWN") and reason in answer
+    for answer, why in (late.ask("PING"), reason), (late.ask("GET k"), read_reason):
+        assert answer.startswith("-CLUSTERDOWN") and why in answer
     others = [["127.0.0.1", str(other.ports["resp"])] for other in replicas.values() if other is not replica]
     assert replica.call("SENTINEL", "get-master-addr-by-name", "quintet") in ([None] if phase == 3 else others)
     assert late.ask("INFO").startswith("$")

@@ -5,6 +5,7 @@ import pytest
 
 from harness.load import Load
 from harness.logs import Log
+from harness.terminal import client_words
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.deep
@@ -122,6 +123,24 @@ def test_writes_name_a_paused_replica_and_reads_continue(box, replicas):
     assert one.ask("GET never") == "NOT_FOUND"
     three.resume()
     replicas.works()
+
+
+@pytest.mark.parametrize("phase", [3])
+def test_a_refused_read_and_a_refused_write_each_have_their_own_reason_also_in_the_log(box, replicas):
+    one, *others = replicas.start_all()
+    replicas.works()
+    for replica in others:
+        replica.kill()
+    reasons = {"get": "no majority: replicas 2 and 3 do not answer. A read needs 2 of 3: start or resume 1 of them",
+               "put": "two-phase commit needs all 3 replicas: start or resume replicas 2 and 3"}
+    one.comes_to_answer("GET k", f"UNAVAILABLE {reasons['get']}$", meanwhile="NOT_FOUND|UNAVAILABLE")
+    one.comes_to_answer("PUT k walnut", f"UNAVAILABLE {reasons['put']}$")
+    for protocol in "udp", "rpc":
+        box.run(*client_words(box, protocol, one.addresses[protocol]), input="GET k\nPUT k walnut\n", status=1)
+    for transport in "tcp", "udp", "rpc":
+        for verb, why in reasons.items():
+            one.log.shows(f'event=answer .* transport={transport} .*verb={verb} result=unavailable .* why="{why}"\n')
+    assert not one.log.count("walnut|event=answer .* result=ok .*why=")
 
 
 @pytest.mark.parametrize("phase", [3])

@@ -103,6 +103,29 @@ BOOST_AUTO_TEST_CASE(a_batch_that_has_waited_here_holds_its_budget_for_a_whole_t
   BOOST_TEST((open.said.effects.answers.at(1).reply.status == Status::unknown));
 }
 
+BOOST_AUTO_TEST_CASE(a_write_that_times_out_behind_another_does_not_blame_a_living_leader) {
+  Open open;
+  open.options.handed_in_bytes_max = 1;
+  open.frontend.request(at(1), {42}, put("first", ""), open.said.output);
+  open.frontend.tick(at(100), open.said.output);
+  open.frontend.request(at(100), {43}, put("second", ""), open.said.output);
+  const Instant late = at(100) + open.options.command_timeout;
+  open.frontend.on_leader(late, ballot(3, 2));
+  open.frontend.tick(late, open.said.output);
+  BOOST_TEST(open.answer().why == "earlier requests still wait for a majority");
+}
+
+BOOST_AUTO_TEST_CASE(a_read_that_finds_no_leader_says_so) {
+  Open open;
+  ClientFrontend frontend{one, open.options};
+  frontend.start(at(0), boot);
+  frontend.on_booted(boot);
+  frontend.on_may_vote();
+  frontend.request(at(1), {42}, {.verb = Verb::get, .key = "k"}, open.said.output);
+  frontend.tick(at(1) + open.options.command_timeout, open.said.output);
+  BOOST_TEST(open.answer().why == "there is no leader");
+}
+
 BOOST_AUTO_TEST_CASE(another_command_with_the_id_of_a_waiting_one_does_not_get_its_answer) {
   Open open;
   open.forward_batches(42, put("v"));

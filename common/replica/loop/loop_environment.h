@@ -25,6 +25,8 @@ struct Outage {
   /// If true, the host refuses reads and writes. If false, the Replica still answers, and the host
   /// adds `why` to the Replica's refusals.
   bool refuses = false;
+  /// Replaces `why` in the answer to a read, if a read needs fewer replicas than a write.
+  std::optional<std::string> why_for_reads{};
 };
 
 /// The size of volume or quota that a replica needs to accept writes indefinitely, with its present

@@ -84,9 +84,18 @@ OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requ
   return entry->second;
 }
 
+const std::string& OpenRequests::reason_of(const Outage& outage, Kind kind) {
+  return kind == Kind::read && outage.why_for_reads ? *outage.why_for_reads : *outage.why;
+}
+
+void OpenRequests::refuse_in_outage(const WaitingRequest& request) {
+  refuse(request, reason_of(outage_, open_.at(request.id).kind));
+}
+
 void OpenRequests::refuse_as_late(const WaitingRequest& request) {
   const Outage outage = environment_.outage();
-  refuse(request, why_too_busy + (outage.why ? "; " + *outage.why : ""));
+  const Kind kind = open_.at(request.id).kind;
+  refuse(request, why_too_busy + (outage.why ? "; " + reason_of(outage, kind) : ""));
 }
 
 void OpenRequests::refuse_for_overload(const WaitingRequest& write) {
@@ -250,7 +259,7 @@ std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
   const bool retry_is_useless = request.began_in_outage && reply.status == Status::aborted;
   // A decoder knows a longer sentence only if it is about a session, so other codes end here.
   return Reply{.status = retry_is_useless ? Status::unavailable : reply.status,
-               .why = reply.why + "; " + *outage.why,
+               .why = reply.why + "; " + reason_of(outage, request.kind),
                .reason = is_expiry(reply.reason) ? reply.reason : FailureReason::other};
 }
 
@@ -274,8 +283,8 @@ void OpenRequests::check_outage(std::optional<std::string_view> refusal) {
     if (found != open_.end() && found->second.delivered && found->second.kind != Kind::other) {
       // The protocol may still execute a write, so a write gets `unknown`.
       const bool writes = found->second.kind == Kind::write;
-      finish(found,
-             {.status = writes ? Status::unknown : Status::unavailable, .why = *outage_.why});
+      finish(found, {.status = writes ? Status::unknown : Status::unavailable,
+                     .why = reason_of(outage_, found->second.kind)});
     }
   }
 }

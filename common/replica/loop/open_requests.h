@@ -67,7 +67,7 @@ class OpenRequests {
   // The next three functions refuse an open request that still waits in the queue. A write gets
   // `unknown` if the Replica has received an earlier attempt of it, because that attempt may take
   // effect.
-  void refuse_in_outage(const WaitingRequest& request) { refuse(request, *outage_.why); }
+  void refuse_in_outage(const WaitingRequest& request);
   void refuse_as_late(const WaitingRequest& request);
   void refuse_for_overload(const WaitingRequest& write);
   /// Call it after the Replica has received the request. It stores the command for a second
@@ -126,6 +126,9 @@ class OpenRequests {
     WriteWindow::Entry in_window{};
   };
   using Table = std::unordered_map<RequestId, Open>;
+
+  /// `outage` must have a reason.
+  static const std::string& reason_of(const Outage& outage, Kind kind);
 
   void refuse(const WaitingRequest& request, const std::string& why);
   void finish(Table::iterator request, const Reply& reply);

@@ -109,7 +109,10 @@ void HealthWatch::publish(FrontDoor& door) {
   sources_.trouble = trouble_of(setup(), seen);
   guide_clients(door, seen);
   door.set_out(health.is_out);
-  sources_.host.feed()->suspend(health.is_out ? health.why : std::nullopt);
+  // A watch is a read, so it gets the outage's reason for reads.
+  const bool has_read_reason = health.why == seen.outage.why && seen.outage.why_for_reads;
+  const auto& why_no_watch = has_read_reason ? seen.outage.why_for_reads : health.why;
+  sources_.host.feed()->suspend(health.is_out ? why_no_watch : std::nullopt);
   switch (dismissals_.due(seen.now, health)) {
     case Dismissals::Whom::nobody:
       return;

@@ -84,9 +84,23 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_still_serves_reads_while_one_replica_is
   silence({4}, setup.silence_max);
   BOOST_TEST(outage().why.value() ==
              "two-phase commit needs all 5 replicas: start or resume replica 4");
+  BOOST_TEST(outage().why_for_reads.value() == "replica 4 does not answer: start or resume it");
   BOOST_TEST(!outage().refuses);
   members.handshake.state = DiskMemberState::founding;
+  BOOST_TEST(outage().why_for_reads.value().starts_with("the first start of two-phase commit"));
   BOOST_TEST(outage().refuses);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_refused_read_of_two_phase_commit_needs_three_of_five, FirstOfFive) {
+  setup.quorum = Quorum::all;
+  silence({4, 5}, setup.silence_max);
+  BOOST_TEST(!outage().refuses);
+  silence({3}, setup.silence_max);
+  BOOST_TEST(outage().refuses);
+  BOOST_TEST(outage().why.value().starts_with("two-phase commit needs all 5 replicas"));
+  BOOST_TEST(outage().why_for_reads.value() ==
+             "no majority: replicas 3, 4 and 5 do not answer. A read needs 3 of 5: start or resume "
+             "1 of them");
 }
 
 // The replica listens at a:2, but --peers gives its address as a:1. That is an outage only while
