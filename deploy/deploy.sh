@@ -1,13 +1,13 @@
 #!/bin/bash
 # Starts a phase 1 server: deploy.sh. Stops and removes what an earlier call started, with its
 # clients: deploy.sh cleanup-only. Uses containers if Docker or podman runs, otherwise processes, and
-# says which. Settings: see settings.sh.
+# says which. The cleanup brings server.txt up to date. Settings: see settings.sh.
 set -euo pipefail
 # shellcheck source=deploy/settings.sh
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
 
 cleanup_process() {
-  local file name pid
+  local file name pid deadline
   while read -r name pid; do
     stop_process "$name" "$pid"
   done < <(forgotten)
@@ -15,11 +15,21 @@ cleanup_process() {
     [ -e "$file" ] || continue
     stop "$(basename "$file" .pid)"
   done
+  # The run_client.sh of a stopped client still writes server.txt. It holds the client's pid file.
+  deadline=$((SECONDS + QUINTET_PATIENCE_S))
+  while [[ $(held_files) == *"/fd/9 $(real_path "$QUINTET_STATE")/"* ]] && [ "$SECONDS" -lt "$deadline" ]; do
+    sleep 0.05
+  done
 }
 
 cleanup_containers() {
-  local ids
+  local ids id
   ids=$(engine ps -aq --filter "label=$label")
+  for id in $ids; do  # `rm -f` kills, and the server's log would lack its last lines
+    case $(engine inspect -f '{{.Name}}' "$id" 2>/dev/null) in
+      "$QUINTET_SERVER" | "/$QUINTET_SERVER") engine stop -t "$QUINTET_PATIENCE_S" "$id" >/dev/null || true ;;
+    esac
+  done
   # shellcheck disable=SC2086 # a list of ids
   [ -z "$ids" ] || engine rm -f $ids >/dev/null
   stopped=$((stopped + $(wc -w <<<"$ids")))
@@ -36,11 +46,12 @@ start_process() {
   [ -d /proc/self ] || fail "plain processes need Linux: start Docker or podman"
   trap 'return_to_owner "$root/logs"; return_to_owner "$root/build"' EXIT
   make -s -C "$root" phase1
+  "$bin/quintet" trace --help >/dev/null  # for server.txt: tools/stand_in.sh builds it at its first use
   make_folders "$QUINTET_STATE"
   : >"$out"
   setsid "$bin/phase1_server" \
     --tcp "$(endpoint "$QUINTET_TCP")" --udp "$(endpoint "$QUINTET_UDP")" \
-    --log "$QUINTET_LOGS/server-1.log" ${legacy:+"$legacy"} >"$out" 2>"$QUINTET_STATE/server.err" </dev/null &
+    --log "$server_log" ${legacy:+"$legacy"} >"$out" 2>"$QUINTET_STATE/server.err" </dev/null &
   pid=$!
   deadline=$((SECONDS + QUINTET_PATIENCE_S))
   remember "$QUINTET_SERVER" "$pid"
@@ -95,9 +106,13 @@ if [ $# -eq 1 ]; then
     say "no container engine answers: if it ran containers before, start it and clean up again"
   fi
   [ "$stopped" -gt 0 ] || say "nothing that it started from $(shown "$QUINTET_STATE") was running"
+  if { [ "$stopped" -gt 0 ] || [ "$server_log" -nt "$server_text" ]; } && write_server_text; then
+    say "what the server did is in $(shown "$server_text")"
+  fi
   say "cleaned up"
   exit 0
 fi
 if [ "$mode" = process ]; then start_process; else start_container; fi
-say "its log: $(shown "$QUINTET_LOGS")/server-1.log"
+say "its log: $(shown "$server_log")"
+say "to hand in, after a client has ended: $(shown "$server_text")"
 say "clients: deploy/run_client.sh NAME PORT TCP|UDP; stop: deploy/deploy.sh cleanup-only"

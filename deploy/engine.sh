@@ -28,16 +28,16 @@ build_image() {
   BUILDAH_FORMAT=docker engine build -t "$@" -f "$root/deploy/Dockerfile" "$root"
 }
 
-# Sets container_flags, for the server and its clients. Their logs belong to the caller, and on this
-# machine they are never root. `:z` lets them write under SELinux.
+# Sets container_flags, for the server and its clients, and logs_flags, for a container that only needs
+# the logs. The logs belong to the caller, and on this machine no container is root. `:z` lets
+# containers write under SELinux.
 set_container_flags() {
   local info user
   info=$(engine info 2>/dev/null)
   user=$(id -u):$(id -g)
-  container_flags=(--label "$label" --network "$QUINTET_NETWORK" -v "$QUINTET_LOGS:/quintet/logs:z"
-    --read-only --cap-drop ALL --security-opt no-new-privileges)
+  logs_flags=(-v "$QUINTET_LOGS:/quintet/logs:z" --read-only --cap-drop ALL --security-opt no-new-privileges)
   if grep -q 'rootless: true' <<<"$info"; then
-    container_flags+=(--userns keep-id)
+    logs_flags+=(--userns keep-id)
   elif grep -qE '(^ *|name=)rootless($|[^:[:alnum:]])' <<<"$info"; then
     user=0:0  # rootless Docker maps it to the caller
   elif [ "$(id -u)" -eq 0 ]; then
@@ -45,5 +45,6 @@ set_container_flags() {
     chown "$user" "$QUINTET_LOGS"
     find "$QUINTET_LOGS/" -user "$image_user" -exec chown -h "$user" {} +
   fi
-  container_flags+=(--user "$user")
+  logs_flags+=(--user "$user")
+  container_flags=(--label "$label" --network "$QUINTET_NETWORK" "${logs_flags[@]}")
 }

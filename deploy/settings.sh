@@ -43,6 +43,9 @@ for name in QUINTET_LOGS QUINTET_STATE; do  # for an engine, a relative path is 
   [[ ${!name} == /* ]] || printf -v $name '%s/%s' "$PWD" "${!name}"
 done
 
+server_log=$QUINTET_LOGS/server-1.log
+server_text=$QUINTET_LOGS/server.txt
+
 # real_path FOLDER: without links, even if it is gone.
 real_path() { (cd "$1" 2>/dev/null && pwd -P) || echo "$(real_path "$(dirname "$1")")/$(basename "$1")"; }
 
@@ -82,6 +85,53 @@ endpoint() {
   esac
 }
 
+# --- server.txt, the file to hand in ---
+
+# Prints what the server did. It builds nothing, so that a client or a cleanup ends at once.
+trace_logs() {
+  if [ "$mode" != process ] && engine image inspect "$QUINTET_IMAGE" >/dev/null 2>&1; then
+    set_container_flags
+    engine run --rm --network none "${logs_flags[@]}" --no-healthcheck "$QUINTET_IMAGE" quintet trace /quintet/logs
+  elif [ -x "$bin/quintet_logs" ] || head -c 4 "$bin/quintet" 2>/dev/null | grep -q ELF; then
+    "$bin/quintet" trace "$QUINTET_LOGS"  # without quintet_logs, tools/stand_in.sh would begin a build
+  else
+    say "quintet trace is not built: run deploy/deploy.sh" >&2
+    return 1
+  fi </dev/null
+}
+
+# Replaces server.txt in one step, or not at all. It quotes values, so it keeps mktemp's mode 0600.
+replace_server_text() {
+  local new
+  new=$(mktemp "$QUINTET_LOGS/.server.txt.XXXXXX") || return 1
+  # shellcheck disable=SC2012 # the flags of `stat` differ on a Mac
+  if trace_logs >"$new" &&
+    { [ "$(id -u)" -ne 0 ] || chown -h "$(ls -nd "$server_log" | awk '{ print $3 ":" $4 }')" "$new"; } &&
+    mv -f "$new" "$server_text"; then
+    return 0
+  fi
+  rm -f "$new"
+  return 1
+}
+
+log_sizes() { wc -c "$QUINTET_LOGS"/*.log 2>/dev/null || true; }
+
+# Brings server.txt up to date. Fails if the server has had no request, or after it has said why not.
+# Two scripts may do this at once, and the slower one may have read the older logs. So each one
+# repeats it if a log has grown meanwhile. A client that still runs does it again when it ends.
+write_server_text() {
+  local sizes
+  grep -qs ' event=request ' "$server_log" || return 1
+  for _ in 1 2 3; do
+    sizes=$(log_sizes)
+    if ! replace_server_text; then
+      say "$(shown "$server_text") could not be brought up to date" >&2
+      return 1
+    fi
+    [ "$(log_sizes)" != "$sizes" ] || break
+  done
+}
+
 # --- processes: NAME.pid has a process and its start time, because numbers are reused ---
 
 # started_at PID: nothing if there is no such process.
@@ -101,6 +151,12 @@ running() {
   [ -n "$since" ] && [ "$(started_at "$pid")" = "$since" ] && echo "$pid"
 }
 
+# held_files: prints "/proc/PID/fd/N FILE" for each process that may be ours. See forgotten().
+held_files() {
+  find /proc/[0-9]*/fd/{1,9} -maxdepth 0 \( -lname '*/server.out*' -o -lname '*.pid*' \) \
+    -printf '%p %l\n' 2>/dev/null || true
+}
+
 # forgotten: prints "NAME PID" for each of our processes whose pid file was removed, as by
 # `make clean`. They still hold a removed file of QUINTET_STATE open: the server its output as
 # descriptor 1, a client its pid file as descriptor 9.
@@ -118,8 +174,7 @@ forgotten() {
       *) continue ;;
     esac
     [ "$(running "$name")" = "$pid" ] || echo "$name $pid"
-  done < <(find /proc/[0-9]*/fd/{1,9} -maxdepth 0 \( -lname '*/server.out*' -o -lname '*.pid*' \) \
-    -printf '%p %l\n' 2>/dev/null)
+  done < <(held_files)
 }
 
 # stop_process NAME PID: asks the process to end, and kills it after QUINTET_PATIENCE_S. Fails if it

@@ -22,6 +22,7 @@ DOCKER = """#!/bin/sh
 echo "$*" >>docker.log
 case $1 in
   ps) echo left-over ;;
+  inspect) echo /quintet-server ;;
   logs) echo 'ready tcp=0.0.0.0:7 udp=0.0.0.0:8' ;;
 esac
 """
@@ -150,6 +151,45 @@ def test_without_the_pid_files_names_stay_taken_and_the_cleanup_ends_all(deploym
     assert re.search("nothing .* was running", deployment.clean_up().out)
 
 
+def test_server_txt_is_current_after_each_client_and_after_the_cleanup(box, deployment):
+    text, notes = box.write("logs/server.txt", "of an earlier run\n", 0o644), box.write("logs/notes.txt", "mine")
+    deployment.run(DEPLOY)
+    ports = deployment.server().ports
+    clients = [deployment.start_client("ann", ports["tcp"]), deployment.start_client("bob", ports["udp"], "UDP")]
+    assert [client.wait() for client in clients] == [0, 0]
+    for name in "ann", "bob":
+        assert f"DELETE {name}:no-such-fruit: NOT_FOUND" in text.read_text(), "it has each one's last operation"
+    assert text.stat().st_mode & 0o777 == 0o600
+
+    carol = deployment.start_waiting_client("carol", ports["tcp"])
+    carol.signal(signal.SIGTERM)
+    assert carol.wait() == 1, "the script passes a signal on, and exits like the client"
+    assert "carol:no-such-fruit" in text.read_text()
+
+    assert deployment.server().ask("PUT by-hand 1") == "OK"
+    assert str(text) in deployment.clean_up().out
+    assert "PUT by-hand" in text.read_text() and "stopped" in text.read_text()
+    text.write_text("with my remarks")
+    deployment.clean_up()
+    assert (text.read_text(), notes.read_text()) == ("with my remarks", "mine"), "nothing has happened since"
+    assert not list(deployment.logs.glob(".*"))
+
+
+@pytest.mark.parametrize("words", [(RUN_CLIENT, "dave", 8, "UDP"), (DEPLOY, "cleanup-only")], ids=["client", "cleanup"])
+def test_with_an_engine_a_container_writes_server_txt_and_a_failure_keeps_the_old_one(box, deployment, words):
+    def run(trace):
+        docker = f'{DOCKER}case "$*" in *"--network none "*" quintet trace /quintet/logs") {trace} ;; esac\n'
+        return deployment.run(*words, QUINTET_MODE="docker", **deployment.with_docker(docker))
+
+    box.write("logs/server-1.log", "2027-01-05T18:45:22.773999Z info phase=1 node=1 event=request op=c.1\n")
+    run("echo from the image")
+    text = deployment.logs / "server.txt"
+    assert (text.read_text(), text.stat().st_mode & 0o777) == ("from the image\n", 0o600)
+    assert "server.txt could not be brought up to date" in run("echo half; exit 1").err
+    assert text.read_text() == "from the image\n" and not list(deployment.logs.glob(".*"))
+    (deployment.logs / "server-1.log").unlink()
+
+
 @pytest.mark.parametrize("script", [DEPLOY, RUN_CLIENT], ids=lambda script: script.name)
 def test_the_scripts_leave_addresses_and_ports_to_the_settings(script):
     assert not re.search(r"127\.0\.0\.1|[^0-9](1111|5555)", script.read_text())
@@ -164,6 +204,7 @@ def test_where_an_engine_runs_the_server_and_its_clients_are_containers(box, dep
     assert has_ended(earlier.pid), "a process from before the engine started is stopped too"
     assert "using containers" in said and "ready tcp=" in said
     asked = Log(box / "docker.log")
+    assert asked.count(r"^stop -t \d+ left-over$"), "the server gets the time to complete its log"
     assert asked.count("^rm -f left-over$"), "it removes what an earlier call left"
     assert asked.count(r"^run -d .* -p \S*:7:7/tcp -p \S*:8:8/udp ")
     deployment.run(RUN_CLIENT, "dave", 8, "UDP", **settings)

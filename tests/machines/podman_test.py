@@ -82,6 +82,7 @@ def test_a_server_serves_its_clients_and_the_logs_are_the_owners():
     script("deploy.sh", "cleanup-only")
     assert not containers() and "quintet" not in podman("network", "ls", "--quiet").lines
     assert "op=bob-" in (CLONE / "logs/phase1_sockets/server-1.log").read_text()
+    assert "bob:no-such-fruit" in (CLONE / "logs/phase1_sockets/server.txt").read_text()
     assert owners_of_logs() == {OWNER}
 
 
