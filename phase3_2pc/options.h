@@ -1,6 +1,7 @@
 // The options of two-phase commit, with all limits and timeouts.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -41,8 +42,12 @@ struct TwoPhaseOptions {
   Duration resend_after = std::chrono::milliseconds{30};
   Duration acknowledge_after = std::chrono::milliseconds{5};  // at most; see Outbox
   Duration gather_for = std::chrono::milliseconds{10};        // at most; see UpdateScheduler
-  Duration vote_timeout = std::chrono::milliseconds{1000};    // then the transaction aborts
-  Duration silence = std::chrono::milliseconds{1000};      // of a member; then updates are refused
+  /// A transaction aborts if a vote takes longer. `silence` and the timeouts of requests below grow
+  /// with it, so that none of them ends the wait earlier. They are computed at construction: set
+  /// this one here or in an initializer, not by a later assignment.
+  Duration vote_timeout = std::chrono::milliseconds{1000};
+  /// While a member has been silent for this long, updates are refused at once.
+  Duration silence = std::max<Duration>(vote_timeout, std::chrono::seconds{1});
   Duration inquire_after = std::chrono::milliseconds{60};  // without a decision; then repeatedly
   Duration forward_again_after = std::chrono::milliseconds{120};
   Duration pulse_every = std::chrono::milliseconds{250};
@@ -60,16 +65,17 @@ struct TwoPhaseOptions {
   Duration change_stall = std::chrono::seconds{2};  // without progress; then the change is given up
   Duration farewell = std::chrono::seconds{2};  // how long removed nodes are still told about it
 
-  // These timeouts are below the two seconds that our clients wait, so that they get a definite
-  // answer. A slow link, a slow disk or a busy replica extends these timeouts and the one for
-  // votes: see TimeoutSlack.
+  // With a vote_timeout of up to 1 s, these timeouts are below the two seconds that our clients
+  // wait, so that they get a definite answer. A slow link, a slow disk or a busy replica extends
+  // these timeouts and the one for votes: see TimeoutSlack.
   /// The timeout of an update with all its retries.
-  Duration request_timeout = std::chrono::milliseconds{1500};
+  Duration request_timeout =
+      std::max<Duration>(vote_timeout, std::chrono::seconds{1}) + std::chrono::milliseconds{500};
   Duration turn_min = std::chrono::milliseconds{150};  // how much of it must be left to begin
   /// The timeout of a forwarded update. It is longer than the home's own.
-  Duration forward_timeout = std::chrono::milliseconds{1700};
+  Duration forward_timeout = request_timeout + std::chrono::milliseconds{200};
   Duration denial_timeout = std::chrono::milliseconds{300};  // see Denials
-  Duration read_timeout = std::chrono::milliseconds{1500};   // for a GET whose key is in doubt
+  Duration read_timeout = request_timeout;                   // for a GET whose key is in doubt
 
   // Limits. Beyond them, requests are refused as unavailable.
   /// The byte budget of the updates that hold locks at their coordinator. Further updates wait

@@ -1,6 +1,9 @@
 #include "phase3_2pc/server/program.h"
 
+#include <algorithm>
+
 #include "phase3_2pc/replica/choices.h"
+#include "phase3_2pc/replica/timeout_slack.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "server/replica/health/progress_gauges.h"
 
@@ -34,7 +37,7 @@ std::vector<host::ReplicaGauge> gauges() {
             [](const TwoPhaseReplica& replica) { return replica.scheduler().pending(); }),
       gauge("unacknowledged", "Transactions decided here that some replica has not acknowledged.",
             [](const TwoPhaseReplica& replica) { return replica.coordinator().unacknowledged(); }),
-      gauge("silent_replicas", "Replicas that were silent for a second: updates are refused.",
+      gauge("silent_replicas", "Replicas that count as silent: updates are refused.",
             [](const TwoPhaseReplica& replica) { return replica.peer_health().silent().size(); }),
       gauge("full_disks", "Replicas whose disk is full: updates are refused.",
             [](const TwoPhaseReplica& replica) { return replica.peer_health().full().size(); }),
@@ -67,6 +70,21 @@ bool can_serve(const Replica& replica) {
          mine.peer_health().full().empty() && !mine.awaits_feature_level();
 }
 
+/// The host answers UNKNOWN after `answer_timeout`, even while the coordinator waits for votes.
+Result<> fit_answer_timeout(const two_phase::Choices& choices, const host::Flags& flags,
+                            Duration& answer_timeout) {
+  const two_phase::TwoPhaseOptions options = two_phase::options_of(choices);
+  if (!flags.was_given("--answer-timeout")) {
+    answer_timeout = std::max(answer_timeout, options.forward_timeout + options.denial_timeout +
+                                                  two_phase::TimeoutSlack::slack_max);
+  } else if (flags.was_given("--vote-timeout") && answer_timeout <= options.vote_timeout) {
+    return Error{
+        "--answer-timeout would end a write before --vote-timeout does: make it longer, or leave "
+        "it out"};
+  }
+  return {};
+}
+
 }  // namespace
 }  // namespace kv
 
@@ -92,5 +110,9 @@ kv::server::ReplicaProgram quintet::two_phase_program() {
           .serving = kv::can_serve,
           .members_change = true,
           .choices = [=] { return "--presumed " + choices->presumed; },
-          .quorum = kv::server::Quorum::all};
+          .quorum = kv::server::Quorum::all,
+          .fit_answer_timeout =
+              [=](const kv::host::Flags& flags, kv::Duration& timeout) {
+                return kv::fit_answer_timeout(*choices, flags, timeout);
+              }};
 }

@@ -44,8 +44,10 @@ sim::ProtocolTraits traits_of(sim::Features features) {
 }
 
 std::string flags_of(const two_phase::Choices& choices) {
+  const bool is_usual = choices.vote_timeout == two_phase::Choices{}.vote_timeout;
   return (choices.conflict == "home" ? "" : " --conflict " + choices.conflict) +
-         (choices.presumed == "abort" ? "" : " --presumed " + choices.presumed);
+         (choices.presumed == "abort" ? "" : " --presumed " + choices.presumed) +
+         (is_usual ? "" : " --vote-timeout " + std::to_string(choices.vote_timeout.count()) + "us");
 }
 
 }  // namespace

@@ -115,6 +115,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic("Protocol");
   program.add_flags(flags);
   flags.topic({});
+  flags.finally([&] { return program.fit_answer_timeout(flags, target.answer_timeout); });
   flags.finally([&] { return check_failing_roles(program, target); });
   flags.finally([&] { return check_rpc_is_own(target.server); });
   flags.finally([&]() -> Result<> {

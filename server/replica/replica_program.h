@@ -10,6 +10,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/level.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
 #include "common/os/process/server_flags.h"
@@ -60,6 +61,10 @@ struct ReplicaProgram {
   Quorum quorum = Quorum::none;
   /// Returns the longest election timeout. The server calls this after parsing.
   std::function<Duration()> election_max = [] { return Duration{}; };
+  /// Raises the default of --answer-timeout above the protocol's own timeouts. Fails if the flags
+  /// give one that would cut them short. The server calls this after parsing.
+  std::function<Result<>(const host::Flags&, Duration& answer_timeout)> fit_answer_timeout =
+      [](const host::Flags&, Duration&) { return Result<>{}; };
   /// Returns whether a read makes replicas write to their disks. If so, the server sends no probes
   /// (test reads), and judges health only by the pings between replicas. The server calls this
   /// after parsing.

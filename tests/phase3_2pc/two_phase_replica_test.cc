@@ -181,7 +181,7 @@ BOOST_AUTO_TEST_CASE(an_update_of_a_key_in_doubt_ends_before_its_client_gives_up
 
 /// Otherwise it would abort if one message were lost, and so would all that wait behind it.
 BOOST_AUTO_TEST_CASE(an_update_whose_turn_comes_too_late_for_a_lost_message_does_not_begin) {
-  Cluster cluster{3, {.vote_timeout = seconds{10}, .silence = seconds{10}}};
+  Cluster cluster{3, {.vote_timeout = seconds{10}, .request_timeout = milliseconds{1500}}};
   const std::string key = cluster.key_of_home(1);
   cluster.cut = {{{3}, {1}}};
   cluster.ask(1, put(key, "first"));
