@@ -25,8 +25,8 @@ CallResult TcpTransport::call(const Command& command, Duration timeout) {
 }
 
 CallResult TcpTransport::exchange(const Command& command, client::CallDeadline& deadline) {
-  // The command becomes a line with an ID, such as "@tcp-1.7 PUT a 1".
-  if (const Result<> started = driver_.start(command); !started) {
+  // The command becomes a line with an ID, such as "@tcp-1.7 PUT a 1". --no-ids leaves the ID out.
+  if (const Result<> started = driver_.start(command, ids_); !started) {
     return not_sent(started.error().message);
   }
   discard_stale_answers(deadline);
@@ -71,6 +71,7 @@ CallResult TcpTransport::await_answer(client::CallDeadline& deadline) {
     const Result<bool> received = readable ? receive() : false;
     if (auto reply = take_answer()) {
       silent_calls_ = 0;
+      other_protocol_ = {};
       if (!received) {
         disconnect(received.error().message);
       }
@@ -89,7 +90,9 @@ CallResult TcpTransport::await_answer(client::CallDeadline& deadline) {
       return time_out();
     }
     if (!readable) {
-      notice.report(events_, client::advice_silent(client::Protocol::tcp, server_));
+      const auto other = mismatch();
+      notice.report(
+          events_, other ? other->notice() : client::advice_silent(client::Protocol::tcp, server_));
     }
   }
 }
@@ -114,6 +117,16 @@ CallResult TcpTransport::time_out() {
   if (silent_calls_ >= silent_calls_max) {
     disconnect("nothing came for several operations");
     addresses_.rotate();
+  } else if (ids_ == Ids::omitted) {
+    disconnect("without IDs, a late answer would pass for the next operation's");
+    if (!had_input_) {
+      addresses_.rotate();
+    }
+  }
+  if (const auto other = mismatch()) {
+    return {.outcome = Outcome::timed_out,
+            .why = "no matching answer in time; " + other->sent,
+            .advice = other->advice};
   }
   return {.outcome = Outcome::timed_out,
           .why = "no answer in time",

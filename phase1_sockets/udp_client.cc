@@ -24,12 +24,16 @@ using client::Outcome;
 CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool waits_for_start) {
   const Instant begin = host::run_now();
   client::CallDeadline deadline{begin + timeout, stop_};
-  if (const Result<> started = driver_.start(command); !started) {
+  if (const Result<> started = driver_.start(command, ids_); !started) {
     return not_sent(started.error().message);
   }
   discard_stale_datagrams();
+  if (ids_ == Ids::omitted) {
+    driver_.close();  // a new socket has a new port, so no late answer passes for this operation's
+  }
   filter_.expect(command);  // only an answer with this ID counts
   Attempts attempts;
+  attempts.may_repeat = ids_ == Ids::sent || !changes_something(command.verb);
   wire::append_origin(attempts.op, command.origin);
   attempts.next = begin;
   attempts.interval = std::clamp(timeout / 15, interval_min, resend_interval_max_at_first);
@@ -57,7 +61,8 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
       return give_up(attempts);
     }
     if (host::run_now() >= notice.due()) {
-      notice.report(events_, advice(attempts));
+      const auto other = filter_.mismatch();
+      notice.report(events_, other ? other->notice() : advice(attempts));
     }
   }
 }
@@ -74,6 +79,10 @@ void UdpTransport::send_if_due(Attempts& attempts, client::CallDeadline& deadlin
   attempts.next = host::run_now() + attempts.interval;
   attempts.interval *= 2;
   if (addresses_.all().empty()) {
+    return;
+  }
+  // With --no-ids, the server can't recognize a retry, and would execute the write twice.
+  if (!attempts.may_repeat && !attempts.all_failed()) {
     return;
   }
   if (const Result<> sent = send_once(attempts); !sent) {

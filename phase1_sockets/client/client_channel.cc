@@ -106,7 +106,7 @@ Result<> ClientChannel::handle_answer(ByteView answer) {
   if (is_error_answer(answer)) {  // the answer to a password might repeat it
     return Error{step_ == Step::password
                      ? std::string{wire::password_wrong_why}
-                     : "it answers " + std::string{cut_utf8(answer, quoted_answer_bytes_max)}};
+                     : "it answers " + escaped(cut_utf8(answer, quoted_answer_bytes_max))};
   }
   step_ = Step::ready;
   return {};

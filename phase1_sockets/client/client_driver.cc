@@ -27,9 +27,14 @@ Result<> ClientDriver::connect(const host::SocketAddress& to, const client::Clie
   return {};
 }
 
-Result<> ClientDriver::start(const Command& command) {
+Result<> ClientDriver::start(const Command& command, Ids ids) {
   rewind();
-  return codec_.encode(command, request_);
+  if (ids == Ids::sent) {
+    return codec_.encode(command, request_);
+  }
+  Command bare = command;
+  bare.origin = {};
+  return codec_.encode(bare, request_);
 }
 
 Result<> ClientDriver::send_through_channel() {

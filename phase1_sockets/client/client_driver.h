@@ -22,6 +22,9 @@
 
 namespace kv::sockets {
 
+/// Whether requests have their operation's ID, as in "@c.7 PUT a 1". --no-ids omits it.
+enum class Ids : std::uint8_t { sent, omitted };
+
 /// An Error from a system call has its code, and the code's text as its message.
 class ClientDriver {
  public:
@@ -44,7 +47,7 @@ class ClientDriver {
   const host::Descriptor& socket() const { return socket_; }
 
   /// Begins an attempt with this request, also before connect(). Fails as LineCodec::encode() does.
-  Result<> start(const Command& command);
+  Result<> start(const Command& command, Ids ids = Ids::sent);
   /// Begins another attempt with the same request.
   void rewind() { sent_bytes_ = 0; }
   /// Sends as much as the socket takes. Until sent() is `all`, call it whenever the socket is

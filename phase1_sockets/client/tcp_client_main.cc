@@ -11,8 +11,11 @@ int main(int argc, char** argv) {
   using namespace kv;
   std::vector<host::Endpoint> servers;
   client::ClientAccessFlags access_flags;
+  bool no_ids = false;
   const auto add_arguments = [&](host::Flags& flags) {
     client::add_server_arguments(flags, servers);
+    flags.add_switch("--no-ids", no_ids,
+                     "sends requests without IDs, for a server that knows none");
     client::add_client_access_flags(flags, access_flags);
   };
   const auto open_transport = [&](client::EventSink& events,
@@ -21,8 +24,9 @@ int main(int argc, char** argv) {
     if (!access) {
       return access.error();
     }
-    return client::connect_sockets<sockets::TcpTransport>(servers, SOCK_STREAM, events, limit,
-                                                          *access);
+    return client::connect_sockets<sockets::TcpTransport>(
+        servers, SOCK_STREAM, events, limit, *access,
+        no_ids ? sockets::Ids::omitted : sockets::Ids::sent);
   };
   return client::run_client(
       {.name = "tcp_client",

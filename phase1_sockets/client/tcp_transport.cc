@@ -19,8 +19,10 @@ using client::Outcome;
 
 namespace {
 
-/// Recognizes the other ports of a Quintet server by their first bytes. None of them executes a
-/// line that begins with an ID. The result is empty for anything else.
+constexpr std::string_view memcached_protocol = "memcached's protocol";
+
+/// Recognizes the other ports of a Quintet server by their first bytes. A port that sends these has
+/// not executed the line. The result is empty for anything else.
 std::string_view other_protocol_of(ByteView first) {
   using namespace std::string_view_literals;
   constexpr ByteView rpc_hello = "\0\0\1\1"sv;  // a short frame, version 1, type hello
@@ -33,18 +35,20 @@ std::string_view other_protocol_of(ByteView first) {
   if (first.starts_with("-ERR ") || first.starts_with("-NOAUTH ")) {
     return "Redis's protocol";
   }
-  return first.starts_with("ERROR\r\n") ? "memcached's protocol" : "";
+  return first.starts_with("ERROR\r\n") ? memcached_protocol : "";
 }
 
 }  // namespace
 
 TcpTransport::TcpTransport(client::ServerAddresses addresses, std::string server,
-                           client::EventSink& events, int stop, client::ClientAccess access)
+                           client::EventSink& events, int stop, client::ClientAccess access,
+                           Ids ids)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
       stop_(stop),
-      filter_(events),
+      ids_(ids),
+      filter_(events, ids),
       access_(std::move(access)) {}
 
 // --- connecting ----------------------------------------------------------------------------------
@@ -152,14 +156,22 @@ CallResult TcpTransport::connection_lost(const std::string& why) {
   }
   const std::string advice = client::advice_wrong_port(client::Protocol::tcp) +
                              ". A server with a certificate needs the TLS flags";
-  return {.outcome = Outcome::lost, .why = text, .advice = awaits_first_byte_ ? advice : ""};
+  return {
+      .outcome = Outcome::lost,
+      .why = text,
+      .advice = awaits_first_byte_ ? advice : mismatch().value_or(AnswerFilter::Mismatch{}).advice};
 }
 
 CallResult TcpTransport::wrong_port() {
   const std::string why = server_ + " speaks " + std::string{other_protocol_};
   disconnect(why);
   addresses_.rotate();
-  return not_sent(why, Obstacle::server, client::advice_wrong_port(client::Protocol::tcp));
+  std::string advice = client::advice_wrong_port(client::Protocol::tcp);
+  // A text server that knows no IDs may answer a bare ERROR too.
+  if (const auto other = mismatch(); other && other_protocol_ == memcached_protocol) {
+    advice += ". If it is right: " + other->sent + ". " + other->advice;
+  }
+  return not_sent(why, Obstacle::server, std::move(advice));
 }
 
 // --- receiving -----------------------------------------------------------------------------------
@@ -173,6 +185,9 @@ void TcpTransport::discard_stale_answers(const client::CallDeadline& deadline) {
     if (!received) {
       disconnect(received.error().message);
     } else if (!*received) {
+      if (ids_ == Ids::omitted && !driver_.unread().empty()) {
+        disconnect("it sends without a request");  // the rest of that line might pass for an answer
+      }
       return;
     } else if (deadline.has_passed() || driver_.unread().size() > answer_bytes_max) {
       disconnect("it sends without a request");
@@ -193,8 +208,11 @@ Result<bool> TcpTransport::receive() {
 }
 
 std::string TcpTransport::with_server_error(const std::string& why) const {
-  return filter_.server_error() ? why + "; its last message: " + filter_.server_error()->message
-                                : why;
+  if (const std::optional<Error>& error = filter_.server_error()) {
+    return why + "; its last message: " + error->message;
+  }
+  const auto other = mismatch();
+  return other ? why + "; " + other->sent : why;
 }
 
 }  // namespace kv::sockets

@@ -2,7 +2,8 @@
 //
 // The connection stays open after a timeout: a late answer is recognized by its ID and ignored. A
 // closed connection is replaced before the next operation, never during one: the server may have
-// executed the operation, and the transport must not repeat it.
+// executed the operation, and the transport must not repeat it. Without IDs, a late answer would
+// pass for the next operation's, so a timeout closes the connection.
 #pragma once
 
 #include <optional>
@@ -25,7 +26,7 @@ class TcpTransport final : public client::Transport {
   /// Each connection begins with a look-up, and tries all `addresses` in order. `server` is their
   /// name in messages. CallDeadline describes `stop`.
   TcpTransport(client::ServerAddresses addresses, std::string server, client::EventSink& events,
-               int stop = -1, client::ClientAccess access = {});
+               int stop = -1, client::ClientAccess access = {}, Ids ids = Ids::sent);
 
   client::CallResult call(const Command& command, Duration timeout) override;
   std::string server() const override { return "tcp " + server_; }
@@ -54,12 +55,16 @@ class TcpTransport final : public client::Transport {
   Result<bool> receive();
   std::optional<Reply> take_answer();
   void disconnect(std::string_view why);
+  std::optional<AnswerFilter::Mismatch> mismatch() const {
+    return filter_.mismatch(driver_.unread());
+  }
   std::string with_server_error(const std::string& why) const;
 
   client::ServerAddresses addresses_;
   std::string server_;
   client::EventSink& events_;
   int stop_;
+  Ids ids_;
   AnswerFilter filter_;
   client::ClientAccess access_;
 

@@ -28,12 +28,13 @@ bool is_refusal(const Error& error) {
 }  // namespace
 
 UdpTransport::UdpTransport(client::ServerAddresses addresses, std::string server,
-                           client::EventSink& events, int stop)
+                           client::EventSink& events, int stop, Ids ids)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
       stop_(stop),
-      filter_(events) {}
+      ids_(ids),
+      filter_(events, ids) {}
 
 CallResult UdpTransport::call(const Command& command, Duration timeout) {
   return perform(command, timeout, true);
@@ -74,12 +75,17 @@ CallResult UdpTransport::give_up(const Attempts& attempts) {
     return not_sent("every datagram to " + server_ + " was refused", Obstacle::no_listener,
                     advice(attempts));
   }
-  std::string why = "no answer in time to " + std::to_string(attempts.sent) + " datagrams";
+  const auto other = filter_.mismatch();
+  std::string why = std::string{other ? "no matching answer" : "no answer"} + " in time to " +
+                    std::to_string(attempts.sent) +
+                    (attempts.sent == 1 ? " datagram" : " datagrams");
   if (attempts.refused > 0) {
     why += ", " + std::to_string(attempts.refused) + " refused";
     driver_.close();  // a late refusal must not count for the next operation
   }
-  return {.outcome = Outcome::timed_out, .why = std::move(why), .advice = advice(attempts)};
+  return {.outcome = Outcome::timed_out,
+          .why = other ? why + "; " + other->sent : why,
+          .advice = other ? other->advice : advice(attempts)};
 }
 
 std::string UdpTransport::advice(const Attempts& attempts) const {

@@ -4,6 +4,10 @@
 // growing intervals. The server recognizes the ID, executes the operation once and repeats its
 // answer. The client logs a refusal (ICMP: no program listens there) and keeps trying, since
 // the server may be starting. If every datagram was refused, the operation counts as not sent.
+//
+// Without IDs, the server would execute each copy of a write. So the client sends a write again
+// only if no program has received it. Each operation then has a socket of its own, which the
+// answers to earlier operations don't reach.
 #pragma once
 
 #include <optional>
@@ -25,7 +29,7 @@ class UdpTransport final : public client::Transport {
   /// never get the same operation. After such a failure it looks the name up again.
   /// CallDeadline describes `stop`.
   UdpTransport(client::ServerAddresses addresses, std::string server, client::EventSink& events,
-               int stop = -1);
+               int stop = -1, Ids ids = Ids::sent);
 
   client::CallResult call(const Command& command, Duration timeout) override;
   client::CallResult try_call(const Command& command, Duration timeout) override;
@@ -41,7 +45,8 @@ class UdpTransport final : public client::Transport {
   /// The sending side of one operation.
   struct Attempts {
     std::string op;
-    Instant next{};  // when to send again
+    bool may_repeat = true;  // false: at most one datagram may reach a program
+    Instant next{};          // when to send again
     Duration interval{};
     int sent = 0;  // number of datagrams
     int refused = 0;
@@ -73,6 +78,7 @@ class UdpTransport final : public client::Transport {
   std::string server_;
   client::EventSink& events_;
   int stop_;
+  Ids ids_;
   AnswerFilter filter_;
 
   bool has_lost_server_ = true;  // the server has not answered since the last failure

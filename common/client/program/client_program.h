@@ -83,16 +83,4 @@ TransportResult connect_sockets(const std::vector<host::Endpoint>& servers, int 
                           /*waits_for_start=*/false, events, limit.stop);
 }
 
-/// Runs a program whose only arguments name its servers. The transport's constructor must have the
-/// same parameters as TcpTransport's.
-template <typename SocketTransport>
-int run_socket_client(ClientProgram program, int socket_type, int argc, char** argv) {
-  std::vector<host::Endpoint> servers;
-  program.add_arguments = [&](host::Flags& flags) { add_server_arguments(flags, servers); };
-  program.open_transport = [&](EventSink& events, const SetupLimit& limit) {
-    return connect_sockets<SocketTransport>(servers, socket_type, events, limit);
-  };
-  return run_client(program, argc, argv);
-}
-
 }  // namespace kv::client
