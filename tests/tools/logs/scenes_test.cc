@@ -243,6 +243,43 @@ BOOST_AUTO_TEST_CASE(the_terminal_and_the_steps_file_count_repeated_requests_and
   BOOST_TEST(steps_file_of(lines).ends_with(cost), steps_file_of(lines));
 }
 
+BOOST_AUTO_TEST_CASE(a_read_is_confirmed_by_the_round_that_its_first_query_has_caused) {
+  const std::string query = "phase=4 node=2 event=read_query op=c.1 to=1";
+  LogLines lines{"phase=4 node=1 event=leader ballot=1.1.1 members=1,2,3",
+                 "phase=4 node=2 event=request op=c.1 verb=get key=k", query};
+  add_message(lines, 2, 1, "read_query");
+  add_message(lines, 1, 3, "heartbeat round=7");
+  lines.push_back(query);
+  add_message(lines, 3, 1, "confirmed round=7");
+  add_message(lines, 1, 2, "read_grant");
+  add_message(lines, 2, 1, "read_query");
+  lines.emplace_back("phase=4 node=2 event=read_grant op=c.1 from=1");
+  lines.emplace_back("phase=4 node=2 event=answer op=c.1 verb=get result=not_found");
+  BOOST_TEST(narrated(lines).contains("still leads"), narrated(lines));
+}
+
+BOOST_AUTO_TEST_CASE(the_cost_has_the_reply_to_each_copy_that_a_raft_leader_has_appended) {
+  const std::string text = narrated({"phase=5 node=2 event=request op=c.1 verb=put key=k",
+                                     "phase=5 node=1 event=propose op=c.1 index=2 term=1",
+                                     "phase=5 node=1 event=propose op=c.1 index=3 term=1",
+                                     "phase=5 node=1 event=send msg=1 to=2 name=forward_reply",
+                                     "phase=5 node=2 event=receive msg=1 from=1 name=forward_reply",
+                                     "phase=5 node=2 event=forward_reply op=c.1 from=1",
+                                     "phase=5 node=2 event=answer op=c.1 verb=put result=ok",
+                                     "phase=5 node=1 event=send msg=2 to=2 name=forward_reply"});
+  BOOST_TEST(text.contains("cost: 2 messages"), text);
+}
+
+BOOST_AUTO_TEST_CASE(a_prepare_that_left_before_the_request_is_no_step_of_the_write) {
+  const std::string text =
+      narrated({R"(phase=4 node=1 event=started choices="leader none")",
+                "phase=4 node=1 event=send msg=1 to=2 name=prepare ballot=1.1.1",
+                "phase=4 node=1 event=request op=c.1 verb=put key=k",
+                "phase=4 node=2 event=receive msg=1 from=1 name=prepare ballot=1.1.1",
+                "phase=4 node=1 event=answer op=c.1 verb=put result=ok"});
+  BOOST_TEST(!text.contains("prepare"), text);
+}
+
 // The list with five members applies from slot 20 on. A lagging node then logs the older list with
 // three members, which must apply only to the slots before 20.
 BOOST_AUTO_TEST_CASE(a_late_line_with_an_old_member_list_changes_no_paxos_voters) {

@@ -264,7 +264,9 @@ void ClaimFinder::add_ballots() {
   std::map<std::string_view, Micros> ballots;
   for (const Message& message : messages_) {
     const auto ballot = ballots.find(message.round);
-    if (message.kind == MessageKind::prepare && is_waiting(message.from, message.sent_at())) {
+    // A prepare that only its receiver has logged was sent before the request.
+    if (message.kind == MessageKind::prepare && message.line->id == Event::send &&
+        is_waiting(message.from, message.sent_at())) {
       const Micros begin = ballots.emplace(message.round, message.sent_at()).first->second;
       // The proposer's own promise and own copy take two syncs, or share one.
       if (const Step* const sync = count_sync(message.from, {begin, steps_.at_server.end})) {
