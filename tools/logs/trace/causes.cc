@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "common/core/joined.h"
@@ -37,8 +36,7 @@ std::string at_text(Micros at) {
 }
 
 std::string length_text(Micros micros) {
-  return micros < 10'000 ? fmt::format("{:.2f} ms", static_cast<double>(micros) * 1e-3)
-                         : fmt::format("{:.0f} ms", static_cast<double>(micros) * 1e-3);
+  return fmt::format("{:.{}f} ms", static_cast<double>(micros) * 1e-3, micros < 10'000 ? 2 : 0);
 }
 
 std::string end_text(const Notable& operation) {
@@ -202,9 +200,8 @@ Causes::Events Causes::Events::during(const Interval& when) const {
 }
 
 std::string Causes::interval_text(const Interval& when) const {
-  return when.end == INT64_MAX
-             ? "from " + at_text(when.begin - run_.zero) + " on"
-             : "from " + at_text(when.begin - run_.zero) + " to " + at_text(when.end - run_.zero);
+  return "from " + at_text(when.begin - run_.zero) +
+         (when.end == INT64_MAX ? " on" : " to " + at_text(when.end - run_.zero));
 }
 
 /// Describes the trouble as the state of its node: "was down from 1.02 s to 1.21 s".
@@ -239,8 +236,8 @@ std::string Causes::reason(const Moment& moment, std::uint32_t waits,
   return disk_reason(moment, for_node);
 }
 
-std::set<std::uint32_t> Causes::slow_disks(const Moment& moment) {
-  std::set<std::uint32_t> slow;
+NodeSet Causes::slow_disks(const Moment& moment) {
+  NodeSet slow;
   for (const Wait& wait : moment.now.waits) {
     if (wait.kind == Wait::Kind::disk) {
       slow.insert(wait.node);
@@ -252,7 +249,7 @@ std::set<std::uint32_t> Causes::slow_disks(const Moment& moment) {
 /// If the disk of `node` was slow at this moment, returns a text that names all disks that were
 /// slow then. Otherwise returns an empty string.
 std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
-  const std::set<std::uint32_t> slow = slow_disks(moment);
+  const NodeSet slow = slow_disks(moment);
   if (!slow.contains(node)) {
     return {};
   }
@@ -266,9 +263,9 @@ std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
 /// Tests whether all nodes stalled, or were paused, together. A single node that is down or paused
 /// is usually the better explanation, so a stall counts only while every node runs. With
 /// `despite_stopped`, a stall of the remaining nodes counts too.
-bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) const {
-  std::set<std::uint32_t> stopped;
-  std::set<std::uint32_t> paused;
+std::optional<Part> Causes::by_stall(const Moment& moment, bool despite_stopped) const {
+  NodeSet stopped;
+  NodeSet paused;
   for (const Trouble& trouble : moment.now.troubles) {
     if (trouble.fault.stops_node()) {
       (trouble.fault.kind == Fault::Kind::crash ? stopped : paused).insert(trouble.node);
@@ -276,81 +273,77 @@ bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) co
   }
   const bool all_run = stopped.empty() && paused.empty();
   if (run_.nodes > 1 && paused.size() >= run_.timeline.members_at(moment.at, run_.nodes).size()) {
-    part.what = "while all nodes were paused together";
-  } else if ((all_run || despite_stopped) && covers(stalls_, {moment.at, moment.at + 1})) {
-    part.what =
-        all_run ? "while all nodes stalled together" : "while all running nodes stalled together";
+    return Part{.what = "while all nodes were paused together"};
   }
-  return !part.what.empty();
+  if ((all_run || despite_stopped) && covers(stalls_, {moment.at, moment.at + 1})) {
+    return Part{.what = all_run ? "while all nodes stalled together"
+                                : "while all running nodes stalled together"};
+  }
+  return std::nullopt;
 }
 
-bool Causes::by_asked_node(const Moment& moment, Part& part) const {
+std::optional<Part> Causes::by_asked_node(const Moment& moment) const {
   for (const Trouble& trouble : moment.now.troubles) {
     const bool stopped = trouble.node == moment.asked &&
                          (trouble.fault.stops_node() || trouble.fault.kills(Role::learner));
-    if (moment.asked == 0 ||
-        (!stopped && (run_.phase < 4 || !keeps_from_majority(trouble, moment.asked)))) {
-      continue;
+    if (moment.asked != 0 &&
+        (stopped || (run_.phase >= 4 && keeps_from_majority(trouble, moment.asked)))) {
+      return Part{.what = "for " + node_text(moment.asked) +
+                          ", which had been sent the request and " + state_of(trouble),
+                  .rule = stopped ? "" : agreement_rule(run_.phase),
+                  .node = moment.asked};
     }
-    part.rule = stopped ? std::string_view{} : agreement_rule(run_.phase);
-    part.what = "for " + node_text(moment.asked) + ", which had been sent the request and " +
-                state_of(trouble);
-    part.node = moment.asked;
-    return true;
   }
-  return false;
+  return std::nullopt;
 }
 
-bool Causes::by_election(const Moment& moment, Part& part) const {
+std::optional<Part> Causes::by_election(const Moment& moment) const {
   if (moment.now.elections.empty()) {
-    return false;
+    return std::nullopt;
   }
-  part.what = moment.now.elections.front().what;
-  part.node = moment.now.elections.front().lost;
-  part.rule = run_.phase == 4 ? paxos_leader_rule : raft_leader_rule;
-  return true;
+  return Part{.what = moment.now.elections.front().what,
+              .rule = run_.phase == 4 ? paxos_leader_rule : raft_leader_rule,
+              .node = moment.now.elections.front().lost};
 }
 
 /// Two-phase commit needs the vote of every node, so any stopped node, dead role or cut link delays
 /// a write.
-bool Causes::by_vote(const Moment& moment, Part& part) const {
+std::optional<Part> Causes::by_vote(const Moment& moment) const {
   const auto& troubles = moment.now.troubles;
   const auto missing = std::ranges::find_if(troubles, [](const Trouble& each) {
     return each.fault.stops_node() || each.fault.kind == Fault::Kind::kill || each.fault.cuts();
   });
   if (run_.phase != 3 || !moment.writes || missing == troubles.end()) {
-    return false;
+    return std::nullopt;
   }
-  part.node = missing->node;
-  const std::string node = node_text(part.node);
-  part.what = part.node == 0 ? "for votes that did not get through: " + missing->what + " " +
-                                   interval_text(missing->when)
-                             : "for " + node + "'s vote: " + node + " " + state_of(*missing);
-  part.rule = agreement_rule(run_.phase);
-  return true;
+  const std::string what =
+      missing->node == 0
+          ? "for votes that did not get through: " + missing->what + " " +
+                interval_text(missing->when)
+          : fmt::format("for {0}'s vote: {0} {1}", node_text(missing->node), state_of(*missing));
+  return Part{.what = what, .rule = agreement_rule(run_.phase), .node = missing->node};
 }
 
 /// Tests whether the key was locked by an earlier write that was still undecided. That write's
 /// coordinator may itself have waited for the vote of a node that had a fault or was slow.
-bool Causes::by_doubt(const Moment& moment, Part& part) const {
+std::optional<Part> Causes::by_doubt(const Moment& moment) const {
   const auto& doubts = moment.now.doubts;
   const auto doubt = std::ranges::find_if(doubts, [&](const KeyInDoubt& each) {
     return each.key == moment.key && each.op != moment.op &&
            (moment.writes || each.node == moment.asked);
   });
   if (doubt == doubts.end()) {
-    return false;
+    return std::nullopt;
   }
-  part.node = doubt->coordinator;
-  part.what = "for an earlier write of the key, whose outcome " + node_text(part.node) +
-              " had not announced";
-  part.rule = doubt_rule;
-  part.why = reason(moment, moment.asked, part.node);
-  Part vote;
-  if (part.why.empty() &&
-      by_vote({moment.meanwhile, moment.now, moment.at, moment.asked, true}, vote)) {
-    part.node = vote.node;
-    part.why = ", because that earlier write waited " + vote.what;
+  Part part{.what = "for an earlier write of the key, whose outcome " +
+                    node_text(doubt->coordinator) + " had not announced",
+            .why = reason(moment, moment.asked, doubt->coordinator),
+            .rule = doubt_rule,
+            .node = doubt->coordinator};
+  const auto vote = by_vote({moment.meanwhile, moment.now, moment.at, moment.asked, true});
+  if (part.why.empty() && vote) {
+    part.node = vote->node;
+    part.why = ", because that earlier write waited " + vote->what;
   }
   const auto& waits = moment.meanwhile.waits;
   const auto last = std::ranges::find_if(waits, [&](const Wait& wait) {
@@ -360,70 +353,62 @@ bool Causes::by_doubt(const Moment& moment, Part& part) const {
     part.node = last->last;
     part.why = ", because that earlier write waited for the vote of " + node_text(part.node);
   }
-  return true;
+  return part;
 }
 
 /// Tests whether a server has logged a long wait that explains this moment: in its queue, for its
 /// disk, for another write of the key, or for votes.
-bool Causes::by_wait(const Moment& moment, Part& part) const {
+std::optional<Part> Causes::by_wait(const Moment& moment) const {
   for (const Wait& wait : moment.now.waits) {
     const bool mine = wait.op.empty() ? run_.phase != 3 : wait.op == moment.op;
     if (wait.kind == Wait::Kind::queue && wait.node == moment.asked) {
-      part = {
+      return Part{
           .what = "in the queue of " + node_text(wait.node), .node = wait.node, .waits = wait.node};
-      return true;
     }
     if (wait.kind == Wait::Kind::disk && wait.node == moment.asked && !moment.writes) {
-      part = {.what = "for the disk of " + node_text(wait.node) +
-                      ", because an answer is sent only after earlier records are synced",
-              .node = wait.node};
-      return true;
+      return Part{.what = "for the disk of " + node_text(wait.node) +
+                          ", because an answer is sent only after earlier records are synced",
+                  .node = wait.node};
     }
     if (wait.kind == Wait::Kind::turn && mine) {
-      part = {.what = "for its turn at the key", .node = wait.node, .waits = wait.node};
-      return true;
+      return Part{.what = "for its turn at the key", .node = wait.node, .waits = wait.node};
     }
     if (wait.kind == Wait::Kind::votes && mine && moment.writes) {
-      part = last_vote(run_.phase, wait.node, wait.last);
-      return true;
+      return last_vote(run_.phase, wait.node, wait.last);
     }
   }
-  return false;
+  return std::nullopt;
 }
 
 /// Tests whether slow disks explain this moment. A write in two-phase commit needs the disk of
 /// every node. Paxos and Raft need a majority of the disks, even for reads, because a replica may
 /// confirm a read only after its earlier records are synced.
-bool Causes::by_disks(const Moment& moment, Part& part) const {
-  const std::set<std::uint32_t> slow = slow_disks(moment);
+std::optional<Part> Causes::by_disks(const Moment& moment) const {
+  const NodeSet slow = slow_disks(moment);
   const bool enough_without =
       run_.phase == 3 ? slow.empty()
                       : 2 * slow.size() <= run_.timeline.members_at(moment.at, run_.nodes).size();
   if (run_.phase < 3 || (run_.phase == 3 && !moment.writes) || enough_without) {
-    return false;
+    return std::nullopt;
   }
-  part.node = *slow.begin();
-  part.what = slow.size() == 1 ? "for the disk of " + node_text(part.node)
-                               : fmt::format("for the disks of nodes {}", joined(slow, ", "));
-  part.rule = agreement_rule(run_.phase);
-  return true;
+  return Part{.what = (slow.size() == 1 ? "for the disk of node " : "for the disks of nodes ") +
+                      joined(slow, ", "),
+              .rule = agreement_rule(run_.phase),
+              .node = *slow.begin()};
 }
 
 /// In Paxos and Raft, a request that has left the queue of its node waits for the leader, and the
 /// leader waits for a majority.
-bool Causes::by_leader(const Moment& moment, Part& part) const {
+std::optional<Part> Causes::by_leader(const Moment& moment) const {
   const std::uint32_t leader = leader_at(moment.at);
   if (run_.phase < 4 || leader == 0 || moment.asked == 0) {
-    return false;
+    return std::nullopt;
   }
   const bool leads = leader == moment.asked;
-  part.what = leads ? "for a majority to answer the leader, " + node_text(leader)
-                    : "for the leader, " + node_text(leader);
-  part.what +=
-      moment.writes ? ", to get the write stored" : ", to confirm that the read is up to date";
-  part.node = leads ? 0 : leader;
-  part.waits = moment.asked;
-  return true;
+  const std::string what = fmt::format(
+      "for {}the leader, {}, to {}", leads ? "a majority to answer " : "", node_text(leader),
+      moment.writes ? "get the write stored" : "confirm that the read is up to date");
+  return Part{.what = what, .node = leads ? 0 : leader, .waits = moment.asked};
 }
 
 /// Sets `part.why` to the reason why the node `part.waits` waited. The first choice is a fault or
@@ -432,36 +417,36 @@ bool Causes::by_leader(const Moment& moment, Part& part) const {
 /// own disk, or on the slow disks that the protocol needs.
 void Causes::add_reason(const Moment& moment, Part& part) const {
   part.why = reason(moment, part.waits, part.node);
-  Part disks;
   if (!part.why.empty() || !part.rule.empty()) {
     return;
   }
   part.why = disk_reason(moment, part.waits);
   if (!part.why.empty()) {
     part.node = part.waits;
-  } else if (part.node == 0 && by_disks(moment, disks)) {
-    part.node = disks.node;
-    part.why = ", because the cluster was waiting " + disks.what;
+  } else if (const auto disks = by_disks(moment); disks && part.node == 0) {
+    part.node = disks->node;
+    part.why = ", because the cluster was waiting " + disks->what;
   } else {
     part.node = 0;
   }
 }
 
+/// Returns the first cause that fits, or else the usual wait of the stretch.
 Part Causes::cause_at(const Moment& moment, const Stretch& stretch) const {
-  Part part;
-  if (by_stall(moment, false, part)) {
-    return part;
+  std::optional<Part> cause = by_stall(moment, false);
+  if (!stretch.decided) {
+    cause = cause.or_else([&] { return by_asked_node(moment); })
+                .or_else([&] { return by_election(moment); })
+                .or_else([&] { return by_vote(moment); })
+                .or_else([&] { return by_doubt(moment); });
   }
-  if (!stretch.decided && (by_asked_node(moment, part) || by_election(moment, part) ||
-                           by_vote(moment, part) || by_doubt(moment, part))) {
-    return part;
+  cause = cause.or_else([&] { return by_stall(moment, true); });
+  if (!stretch.usual.logged) {
+    cause = cause.or_else([&] { return by_wait(moment); })
+                .or_else([&] { return by_disks(moment); })
+                .or_else([&] { return by_leader(moment); });
   }
-  if (by_stall(moment, true, part)) {
-    return part;
-  }
-  const bool is_explained = stretch.usual.logged || by_wait(moment, part) ||
-                            by_disks(moment, part) || by_leader(moment, part);
-  part = stretch.usual.logged || !is_explained ? stretch.usual : part;
+  Part part = cause.value_or(stretch.usual);
   if (part.waits != 0 && part.waits != part.node) {
     add_reason(moment, part);
   }

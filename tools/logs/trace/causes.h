@@ -7,7 +7,7 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,19 +69,19 @@ class Causes {
   std::string state_of(const Trouble& trouble) const;
   std::string reason(const Moment& moment, std::uint32_t waits, std::uint32_t for_node) const;
 
-  static std::set<std::uint32_t> slow_disks(const Moment& moment);
+  static NodeSet slow_disks(const Moment& moment);
   static std::string disk_reason(const Moment& moment, std::uint32_t node);
 
-  // Each by_…() method tests one possible cause. If the operation waited for that cause at this
-  // moment, the method describes it in `part` and returns true.
-  bool by_stall(const Moment& moment, bool despite_stopped, Part& part) const;
-  bool by_asked_node(const Moment& moment, Part& part) const;
-  bool by_election(const Moment& moment, Part& part) const;
-  bool by_vote(const Moment& moment, Part& part) const;
-  bool by_doubt(const Moment& moment, Part& part) const;
-  bool by_wait(const Moment& moment, Part& part) const;
-  bool by_disks(const Moment& moment, Part& part) const;
-  bool by_leader(const Moment& moment, Part& part) const;
+  // Each by_…() method tests one possible cause, and describes it if the operation waited for that
+  // cause at this moment.
+  std::optional<Part> by_stall(const Moment& moment, bool despite_stopped) const;
+  std::optional<Part> by_asked_node(const Moment& moment) const;
+  std::optional<Part> by_election(const Moment& moment) const;
+  std::optional<Part> by_vote(const Moment& moment) const;
+  std::optional<Part> by_doubt(const Moment& moment) const;
+  std::optional<Part> by_wait(const Moment& moment) const;
+  std::optional<Part> by_disks(const Moment& moment) const;
+  std::optional<Part> by_leader(const Moment& moment) const;
   void add_reason(const Moment& moment, Part& part) const;
   Part cause_at(const Moment& moment, const Stretch& stretch) const;
 
