@@ -1,6 +1,7 @@
 #include "tools/logs/trace/operation_way.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace kv::logs {
 namespace {
@@ -48,24 +49,15 @@ class Walk {
   Walk(std::uint32_t phase, const std::vector<const Step*>& steps, std::uint32_t late)
       : phase_(phase), protocol_(protocol_of(phase)), steps_(steps), late_(late) {}
 
-  /// Describes the stretch that ends at the step with the index `next`.
-  Stretch before(std::size_t next) const {
-    Stretch stretch{.when = {}, .asked = asked_, .decided = stage_ == Stage::decided, .usual = {}};
-    switch (stage_) {
-      case Stage::on_the_way:
-        on_the_way(next, stretch);
-        break;
-      case Stage::asked:
-        stretch.usual = until_begun(next);
-        break;
-      case Stage::voting:
-        stretch.usual = votes_from(next);
-        break;
-      case Stage::decided:
-        stretch.usual = until_answered();
-        break;
+  /// Describes the stretch `when`, which ends at the step with the index `next`.
+  Stretch before(std::size_t next, const Interval& when) const {
+    if (stage_ == Stage::on_the_way) {
+      return on_the_way(next, when);
     }
-    return stretch;
+    return {when, asked_, stage_ == Stage::decided,
+            stage_ == Stage::asked    ? until_begun(next)
+            : stage_ == Stage::voting ? votes_from(next)
+                                      : until_answered()};
   }
 
   void take(const Step& step) {
@@ -75,15 +67,14 @@ class Walk {
       stage_ = Stage::asked;
     } else if (duty == Duty::answer && step.node == asked_) {
       stage_ = Stage::on_the_way;
-      answer_ = find_field(step.rest, "result").value_or("");
+      answer_ = field_of(step, "result");
     } else if (phase_ < 3 || stage_ == Stage::on_the_way) {
       return;  // the step comes after the answer, or while no client waits
     } else if (duty == Duty::begins) {
       stage_ = Stage::voting;
       leads_ = step.node;
     } else if (duty == Duty::decides && stage_ == Stage::voting) {
-      const bool aborted = find_field(step.rest, "decision").value_or("") == "abort";
-      stage_ = aborted ? Stage::asked : Stage::decided;
+      stage_ = field_of(step, "decision") == "abort" ? Stage::asked : Stage::decided;
     }
   }
 
@@ -97,26 +88,22 @@ class Walk {
 
   static Part nothing() { return {.what = "not logged", .logged = false}; }
 
-  void on_the_way(std::size_t next, Stretch& stretch) const {
+  Stretch on_the_way(std::size_t next, const Interval& when) const {
     const auto request = next_with(Duty::request, next);
     if (request == steps_.end()) {
-      stretch.decided = asked_ != 0;
-      stretch.usual =
-          asked_ == 0 ? nothing() : Part{.what = "on the way back from " + node_text(asked_)};
-      return;
+      return {when, asked_, asked_ != 0,
+              asked_ == 0 ? nothing() : Part{.what = "on the way back from " + node_text(asked_)}};
     }
     if (asked_ == 0 && late_ != 0) {
-      stretch.asked = late_;
-      stretch.usual = {
-          .what = "for " + node_text(late_) + ", which did not take the request in time",
-          .node = late_};
-      return;
+      const std::string what =
+          "for " + node_text(late_) + ", which did not take the request in time";
+      return {.when = when, .asked = late_, .usual = {.what = what, .node = late_}};
     }
-    stretch.usual.what = asked_ == 0
-                             ? "on the way to " + node_text((*request)->node)
-                             : "until its client asked again, because " + node_text(asked_) +
-                                   " had answered " + std::string{answer_};
-    stretch.asked = (*request)->node;
+    const std::string what = asked_ == 0
+                                 ? "on the way to " + node_text((*request)->node)
+                                 : "until its client asked again, because " + node_text(asked_) +
+                                       " had answered " + std::string{answer_};
+    return {.when = when, .asked = (*request)->node, .usual = {.what = what}};
   }
 
   Part until_begun(std::size_t next) const {
@@ -196,16 +183,14 @@ std::vector<Stretch> way_of(std::uint32_t phase, const Interval& whole,
   std::vector<Stretch> way;
   Walk walk{phase, within, late};
   Micros at = whole.begin;
-  for (std::size_t next = 0; next <= within.size(); ++next) {
-    const Micros until = next < within.size() ? within[next]->at : whole.end;
-    if (until > at) {
-      way.push_back(walk.before(next));
-      way.back().when = {at, until};
-      at = until;
+  for (std::size_t next = 0; next < within.size(); ++next) {
+    if (const Micros until = within[next]->at; until > at) {
+      way.push_back(walk.before(next, {std::exchange(at, until), until}));
     }
-    if (next < within.size()) {
-      walk.take(*within[next]);
-    }
+    walk.take(*within[next]);
+  }
+  if (whole.end > at) {
+    way.push_back(walk.before(within.size(), {at, whole.end}));
   }
   return way;
 }
