@@ -38,11 +38,6 @@ namespace {
 constexpr int exit_not_found = 1;
 constexpr std::size_t slowest_usual = 10;
 
-int fail_trace(const std::string& why) {
-  std::fprintf(stderr, "quintet trace: %s\n", why.c_str());
-  return exit_not_found;
-}
-
 void name_missed(const logs::Group& run) {
   for (const logs::MissedFile& file : run.files().missed) {
     std::fprintf(stderr, "quintet trace: %s\n", file.why.c_str());
@@ -79,7 +74,7 @@ bool has_servers(const Found& found) {
 /// Adds the operation to `all` if the run's servers or clients logged it.
 Result<> look_in(logs::Group& run, const std::string& op, std::vector<Found>& all) {
   name_missed(run);
-  run.look_for({INT64_MIN, INT64_MAX}, op);
+  run.look_for(logs::all_time, op);
   if (Result<> read = run.read_files(); !read) {
     return read;
   }
@@ -128,18 +123,18 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
 
 /// Prints the trace of one operation. An ID that was typed by hand can occur in several runs; then
 /// each run gets its own trace.
-int trace_one(const std::vector<std::string>& folders, const std::string& op,
-              const std::string& html) {
+Result<> trace_one(const std::vector<std::string>& folders, const std::string& op,
+                   const std::string& html) {
   std::vector<Found> all;
   for (logs::Group& run : runs_in(folders)) {
     if (const Result<> looked = look_in(run, op, all); !looked) {
-      return fail_trace(looked.error().message);
+      return looked.error();
     }
   }
   if (all.empty()) {
     Result<Found> found = look_everywhere(folders, op);
     if (!found) {
-      return fail_trace(found.error().message);
+      return found.error();
     }
     all.push_back(std::move(*found));
   }
@@ -156,11 +151,11 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
         logs::trace_page,
         space_time_data(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1));
     if (const Result<> written = logs::write_private_file(html, page); !written) {
-      return fail_trace(written.error().message);
+      return written.error();
     }
     std::printf("the diagram: %s\n", html.c_str());
   }
-  return 0;
+  return {};
 }
 
 // --- without an ID -------------------------------------------------------------------------------
@@ -217,12 +212,12 @@ Result<> print_slowest(const logs::Group& run, const std::vector<logs::Notable>&
   return {};
 }
 
-int list_slowest(const std::vector<std::string>& folders, const Search& search) {
+Result<> list_slowest(const std::vector<std::string>& folders, const Search& search) {
   bool any = false;
   for (logs::Group& run : runs_in(folders)) {
     name_missed(run);
     if (const Result<> read = run.read_files(); !read) {
-      return fail_trace(read.error().message);
+      return read.error();
     }
     // The times of --between count from the start of the load, which is known only after the files
     // have been read once. So --between needs a second pass over the files.
@@ -231,7 +226,7 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
       const logs::Micros zero = run.load_span().begin;
       part.look_for({zero + search.within->begin, zero + search.within->end}, {});
       if (const Result<> read = part.read_files(); !read) {
-        return fail_trace(read.error().message);
+        return read.error();
       }
     }
     const auto slowest = (search.within ? part : run)
@@ -240,23 +235,22 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
     if (slowest.empty()) {
       continue;
     }
-    std::printf("%s", any ? "\n" : "");
-    any = true;
+    std::printf("%s", std::exchange(any, true) ? "\n" : "");
     if (const Result<> printed = print_slowest(run, slowest); !printed) {
-      return fail_trace(printed.error().message);
+      return printed.error();
     }
   }
-  return any ? 0
-             : fail_trace(
+  return any ? Result<>{}
+             : Error{
                    "no client's log or history in these folders has a matching operation: name the "
                    "log folder of a run that clients used" +
-                   std::string{search.within ? ", or widen --between" : ""});
+                   std::string{search.within ? ", or widen --between" : ""}};
 }
 
 // --- all of a run --------------------------------------------------------------------------------
 
 /// Prints each run as in steps.txt, or as in server.txt.
-int print_runs(const std::vector<std::string>& folders, bool steps) {
+Result<> print_runs(const std::vector<std::string>& folders, bool steps) {
   bool any = false;
   const char* gap = "";
   const auto print = [&](const std::string& text) {
@@ -267,7 +261,7 @@ int print_runs(const std::vector<std::string>& folders, bool steps) {
     name_missed(run);
     const auto lines = logs::lines_in(logs::logs_among(run.files().readable));
     if (!lines) {
-      return fail_trace(lines.error().message);
+      return lines.error();
     }
     gap = any ? "\n" : "";
     if (!steps) {
@@ -282,10 +276,10 @@ int print_runs(const std::vector<std::string>& folders, bool steps) {
       gap = any ? "\n" : "";
     }
   }
-  return any ? 0
-             : fail_trace(
+  return any ? Result<>{}
+             : Error{
                    "no server's log in these folders has an operation: name the log folder of a "
-                   "run that clients used");
+                   "run that clients used"};
 }
 
 }  // namespace
@@ -328,9 +322,13 @@ int trace_command(int argc, const char* const* argv) {
   if (const auto exit_code = flags.parse(static_cast<int>(pointers.size()), pointers.data())) {
     return *exit_code;
   }
-  return !op.empty()                           ? trace_one(folders, op, html)
-         : search.slowest > 0 || search.within ? list_slowest(folders, search)
-                                               : print_runs(folders, steps);
+  const Result<> shown = !op.empty()                           ? trace_one(folders, op, html)
+                         : search.slowest > 0 || search.within ? list_slowest(folders, search)
+                                                               : print_runs(folders, steps);
+  if (!shown) {
+    std::fprintf(stderr, "quintet trace: %s\n", shown.error().message.c_str());
+  }
+  return shown ? 0 : exit_not_found;
 }
 
 }  // namespace kv::tools
