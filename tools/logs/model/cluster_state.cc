@@ -1,6 +1,7 @@
 #include "tools/logs/model/cluster_state.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "common/core/quorum.h"
@@ -144,8 +145,7 @@ void ClusterState::on_end(std::uint32_t number, Micros at) {
   take_role(number, Role::replica, at);
   node.dead_roles.clear();
   node.dead_by_chance.clear();
-  node.forgot_at = at;
-  node.forgetful_until = INT64_MAX;
+  node.forgetful = {at, INT64_MAX};
   timeline_.end(at, [number](const Trouble& each) {
     return each.node == number && (each.is_dead_role || each.fault.kind == Fault::Kind::pause);
   });
@@ -293,14 +293,12 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
   } else if (step.id == Event::started) {
     timeline_.add_restart(step.at, step.node);
     take_role(step.node, Role::follower, step.at);
-    nodes_[step.node].forgot_at = step.at;
-    // From `forgot_at` to `forgetful_until`, a diskless acceptor had lost its state. Make that
-    // interval empty for now, because this may be the first start, with no state to lose. After a
-    // restart, the acceptor logs `remembers_nothing`, which extends the interval.
-    nodes_[step.node].forgetful_until = step.at - 1;
+    // The interval is empty for now, because this may be the first start, with no state to lose.
+    // After a restart, a diskless acceptor logs `remembers_nothing`, which extends the interval.
+    nodes_[step.node].forgetful = {step.at, step.at - 1};
   } else if (step.id == Event::remembers_nothing) {
     run_.is_diskless = true;
-    nodes_[step.node].forgetful_until = step.at;
+    nodes_[step.node].forgetful.end = step.at;
   } else if (step.id == Event::refused && field_of(step, "from").empty()) {
     // The peers refused this node, because its disk differs from the disk that the peers have
     // recorded for the node. (A `refused` line with the field `from` is about a refused connection
@@ -332,7 +330,7 @@ void ClusterState::on_simulated_step(const Step& step, Changes& out) {
   } else if (step.id == Event::start && !nodes_[step.node].is_up) {
     on_start(step.node, step.at);
     take_role(step.node, Role::follower, step.at);
-    nodes_[step.node].forgetful_until = step.at;
+    nodes_[step.node].forgetful.end = step.at;
     out.push_back({Changed::up, step.node});
   } else if (step.duty == Duty::stores) {
     nodes_[step.node].is_untouched = false;
@@ -370,10 +368,6 @@ void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
     roles.push_back(Role::acceptor);
   }
   for (const Role each : roles) {
-    if (each == Role::acceptor && (dies || node.dead_roles.contains(each))) {
-      node.forgot_at = dies ? step.at : node.forgot_at;
-      node.forgetful_until = dies ? INT64_MAX : step.at;
-    }
     dies ? end_role(step.node, each, step.at) : start_role(step.node, each, step.at);
   }
 }
@@ -381,6 +375,8 @@ void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
 void ClusterState::end_role(std::uint32_t number, Role role, Micros at) {
   if (role == Role::proposer || role == Role::raft) {
     take_role(number, Role::follower, at);
+  } else if (role == Role::acceptor) {
+    nodes_[number].forgetful = {at, INT64_MAX};
   }
   if (nodes_[number].dead_roles.insert(role).second) {
     timeline_.begin({.when = {at, INT64_MAX},
@@ -392,7 +388,9 @@ void ClusterState::end_role(std::uint32_t number, Role role, Micros at) {
 }
 
 void ClusterState::start_role(std::uint32_t number, Role role, Micros at) {
-  nodes_[number].dead_roles.erase(role);
+  if (nodes_[number].dead_roles.erase(role) > 0 && role == Role::acceptor) {
+    nodes_[number].forgetful.end = at;
+  }
   timeline_.end(at, [number, role](const Trouble& each) {
     return each.is_dead_role && each.node == number && each.fault.role == role;
   });
@@ -415,13 +413,8 @@ std::optional<Role> ClusterState::role_at(std::uint32_t node, Micros at) const {
 }
 
 NodeSet ClusterState::leaders() const {
-  NodeSet leaders;
-  for (const auto& [node, roles] : roles_) {
-    if (leads(node)) {
-      leaders.insert(node);
-    }
-  }
-  return leaders;
+  const auto is_leader = [this](std::uint32_t node) { return leads(node); };
+  return roles_ | std::views::keys | std::views::filter(is_leader) | std::ranges::to<NodeSet>();
 }
 
 // --- whether writes are possible -----------------------------------------------------------------
@@ -431,10 +424,10 @@ bool ClusterState::is_voter(std::uint32_t node) const {
   return known != nodes_.end() && is_member(node) && !known->second.lacks_disk;
 }
 
-NodeSet ClusterState::running_with(Role role) const {
+NodeSet ClusterState::running_with(Role role, bool at_worst) const {
   NodeSet running;
   for (const auto& [number, node] : nodes_) {
-    const bool is_dead = node.dead_roles.contains(role);
+    const bool is_dead = node.dead_roles.contains(role) || (at_worst && node.hindrances > 0);
     if (is_member(number) && node.is_up && node.pauses == 0 && !node.lacks_disk && !is_dead) {
       running.insert(number);
     }
@@ -468,12 +461,11 @@ Availability ClusterState::loss() const {
   // A diskless acceptor recovers its state only from a majority of acceptors that have kept their
   // own state.
   for (const auto& [number, one] : nodes_) {
-    if (!run_.is_diskless || !one.forgot_at) {
+    if (!run_.is_diskless || one.forgetful.begin == INT64_MAX) {
       continue;
     }
-    const std::size_t forgetful = count([at = *one.forgot_at](const Node& node) {
-      return node.lacks_disk || (!node.is_untouched && node.forgot_at && *node.forgot_at <= at &&
-                                 at <= node.forgetful_until);
+    const std::size_t forgetful = count([at = one.forgetful.begin](const Node& node) {
+      return node.lacks_disk || (!node.is_untouched && node.forgetful.has(at));
     });
     if (all - forgetful < needed) {
       return {.kind = Availability::Kind::memories_lost, .count = forgetful, .members = all};
@@ -482,14 +474,14 @@ Availability ClusterState::loss() const {
   return {};
 }
 
-Availability ClusterState::two_phase_availability() const {
+Availability ClusterState::two_phase_availability(bool at_worst) const {
   using enum Availability::Kind;
   const std::size_t all = members_.now().size();
-  const NodeSet running = running_with(Role::replica);
-  if (const std::size_t count = running_with(Role::participant).size(); count < all) {
+  const NodeSet running = running_with(Role::replica, at_worst);
+  if (const std::size_t count = running_with(Role::participant, at_worst).size(); count < all) {
     return {too_few_for_all, running.size() == all ? Role::participant : Role::replica, count, all};
   }
-  const NodeSet coordinators = running_with(Role::coordinator);
+  const NodeSet coordinators = running_with(Role::coordinator, at_worst);
   if (coordinators.empty()) {
     return {no_role, Role::coordinator};
   }
@@ -509,21 +501,22 @@ Availability ClusterState::two_phase_availability() const {
   return {.kind = without.empty() ? writes : some_coordinators_dead, .nodes = without};
 }
 
-Availability ClusterState::majority_availability() const {
+Availability ClusterState::majority_availability(bool at_worst) const {
   using enum Availability::Kind;
   const bool is_paxos = run_.phase == phase_of_paxos;
   const std::size_t all = members_.now().size();
-  const NodeSet voters = running_with(is_paxos ? Role::acceptor : Role::raft);
+  const NodeSet voters = running_with(is_paxos ? Role::acceptor : Role::raft, at_worst);
   if (voters.size() < majority(all)) {
-    const bool only_roles = is_paxos && running_with(Role::replica).size() >= majority(all);
+    const bool only_roles =
+        is_paxos && running_with(Role::replica, at_worst).size() >= majority(all);
     return {no_majority, only_roles ? Role::acceptor : Role::replica, voters.size(), all};
   }
   for (const Role role : {Role::proposer, Role::learner}) {
-    if (is_paxos && running_with(role).empty()) {
+    if (is_paxos && running_with(role, at_worst).empty()) {
       return {no_role, role};
     }
   }
-  const NodeSet leaders = running_with(is_paxos ? Role::proposer : Role::raft);
+  const NodeSet leaders = running_with(is_paxos ? Role::proposer : Role::raft, at_worst);
   if (std::ranges::none_of(leaders,
                            [&](std::uint32_t from) { return reaches_majority(from, voters); })) {
     return {.kind = no_reach, .members = all};
@@ -536,25 +529,16 @@ std::optional<Availability> ClusterState::availability() const {
       members_.now().empty()) {
     return std::nullopt;
   }
-  const auto of = [](const ClusterState& state) {
-    return state.run_.phase == phase_of_two_phase_commit ? state.two_phase_availability()
-                                                         : state.majority_availability();
-  };
   if (Availability lost = loss(); lost.is_final()) {
     return lost;
   }
-  Availability at_best = of(*this);
-  ClusterState at_worst;
-  at_worst.run_ = run_;
-  at_worst.members_ = members_;
-  at_worst.nodes_ = nodes_;
-  at_worst.cuts_ = cuts_;
-  for (auto& [number, node] : at_worst.nodes_) {
-    node.pauses += node.hindrances;
-  }
-  return at_best.stops_all_writes() || at_best == of(at_worst)
-             ? at_best
-             : Availability{Availability::Kind::maybe};
+  const auto assuming = [this](bool at_worst) {
+    return run_.phase == phase_of_two_phase_commit ? two_phase_availability(at_worst)
+                                                   : majority_availability(at_worst);
+  };
+  const Availability at_best = assuming(false);
+  const bool is_certain = at_best.stops_all_writes() || at_best == assuming(true);
+  return is_certain ? at_best : Availability{Availability::Kind::maybe};
 }
 
 }  // namespace kv::logs

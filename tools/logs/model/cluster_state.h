@@ -145,8 +145,8 @@ class ClusterState {
   std::optional<Role> role_at(std::uint32_t node, Micros at) const;
   bool is_voter(std::uint32_t node) const;
   /// Returns the members on which `role` is alive. Members that are down, are paused, or have lost
-  /// their disk are left out.
-  NodeSet running_with(Role role) const;
+  /// their disk are left out. `at_worst` also leaves out those with a faulty disk or thread.
+  NodeSet running_with(Role role, bool at_worst = false) const;
   bool has_faulty_links() const { return !cuts_.empty() || slow_faults_ > 0; }
   bool is_stopping() const { return is_stopping_; }
 
@@ -171,9 +171,8 @@ class ClusterState {
     std::optional<Micros> killed_at;
     std::set<Role> dead_roles;
     std::set<Role> dead_by_chance;
-    /// From `forgot_at` to `forgetful_until`, a diskless acceptor certainly remembered nothing.
-    std::optional<Micros> forgot_at;
-    Micros forgetful_until = 0;
+    /// The latest time in which a diskless acceptor certainly remembered nothing.
+    Interval forgetful{INT64_MAX, 0};
   };
 
   void on_cluster_step(const Step& step, Changes& out);
@@ -199,8 +198,8 @@ class ClusterState {
   bool is_member(std::uint32_t node) const { return members_.now().contains(node); }
   bool reaches_majority(std::uint32_t from, const NodeSet& voters) const;
   Availability loss() const;
-  Availability two_phase_availability() const;
-  Availability majority_availability() const;
+  Availability two_phase_availability(bool at_worst) const;
+  Availability majority_availability(bool at_worst) const;
 
   RunFacts run_;
   Members members_;

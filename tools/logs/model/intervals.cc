@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "common/core/transformed.h"
+
 namespace kv::logs {
 namespace {
 
@@ -57,11 +59,7 @@ bool covers(const std::vector<Interval>& wholes, const Interval& part) {
 }
 
 Micros total_length(const std::vector<Interval>& intervals) {
-  Micros sum = 0;
-  for (const Interval& each : intervals) {
-    sum += each.end - each.begin;
-  }
-  return sum;
+  return sum_of(intervals, [](const Interval& each) { return each.end - each.begin; });
 }
 
 }  // namespace kv::logs

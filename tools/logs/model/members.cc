@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <string>
 
 #include "common/core/quorum.h"
@@ -34,11 +35,8 @@ Voters voters_in(const Step& step) {
 
 NodeSet nodes_up_to(std::uint64_t count) {
   constexpr std::uint64_t count_max = 64;
-  NodeSet nodes;
-  for (std::uint32_t node = 1; node <= std::min(count, count_max); ++node) {
-    nodes.insert(node);
-  }
-  return nodes;
+  return std::views::iota(1U) | std::views::take(std::min(count, count_max)) |
+         std::ranges::to<NodeSet>();
 }
 
 NodeSet common_nodes(const NodeSet& some, const NodeSet& others) {
