@@ -8,6 +8,7 @@
 #include <charconv>
 #include <cstring>
 #include <ctime>
+#include <utility>
 #include <vector>
 
 #include "common/os/process/descriptor.h"
@@ -112,22 +113,17 @@ Result<> read_lines(const std::string& path, const std::function<void(std::strin
   LineSplitter lines{take, tally};
   tally.unfinished = false;
   bool first = true;
-  while (true) {
-    const ssize_t got = ::read(file.number(), buffer.data(), buffer.size());
-    if (got < 0 && errno == EINTR) {
-      continue;
+  while (const ssize_t got = ::read(file.number(), buffer.data(), buffer.size())) {
+    if (got < 0 && errno != EINTR) {
+      return Error{path + ": " + std::strerror(errno)};
     }
-    const std::string_view chunk{buffer.data(),
-                                 static_cast<std::size_t>(std::max<ssize_t>(got, 0))};
-    if (got < 0 || (first && is_compressed(chunk))) {
-      return Error{path + ": " +
-                   (got < 0 ? std::strerror(errno) : "the file is compressed: unpack it first")};
+    if (got > 0) {
+      const std::string_view chunk{buffer.data(), static_cast<std::size_t>(got)};
+      if (std::exchange(first, false) && is_compressed(chunk)) {
+        return Error{path + ": the file is compressed: unpack it first"};
+      }
+      lines.add(decoder.decode(chunk));
     }
-    if (got == 0) {
-      break;
-    }
-    first = false;
-    lines.add(decoder.decode(chunk));
   }
   lines.end();
   return {};
