@@ -108,6 +108,13 @@ BOOST_AUTO_TEST_CASE(a_proposers_own_promise_has_a_line_only_if_it_has_a_sync_of
   BOOST_TEST(text_of(4, fields).contains("node 1  on disk  its promise"));
 }
 
+BOOST_AUTO_TEST_CASE(without_a_leader_a_ballot_has_no_lines_of_an_election) {
+  const std::string text = text_of(
+      4, {R"(node=1 event=started choices="leader none")", "node=1 event=prepare ballot=3.1.1",
+          "node=1 event=leader ballot=3.1.1 promises=3"});
+  BOOST_TEST(!text.contains("ballot"), text);
+}
+
 BOOST_AUTO_TEST_CASE(a_refusal_has_the_reason_that_its_server_has_logged) {
   const std::string text = text_of(
       3, {"node=1 " + asked, "node=2 event=send to=1 name=vote txns=1.1.1 says=busy",

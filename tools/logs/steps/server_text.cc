@@ -331,16 +331,17 @@ void ServerText::describe_election(const Step& step, bool has_led) {
   if (log_.cluster().is_stopping()) {
     return;
   }
-  if (is_campaign(step.id, step.rest) && step.duty == Duty::campaign &&
-      !log_.facts().is_leaderless) {
+  // Without a leader, each write may have a ballot. Its prepare and promises say enough.
+  const bool elects = !log_.facts().is_leaderless;
+  if (elects && step.duty == Duty::campaign && is_campaign(step.id, step.rest)) {
     add(step, "elect", "is a candidate in " + escaped(round()));
-  } else if (step.duty == Duty::leads) {
-    add(step, log_.facts().is_leaderless ? "elect" : "leader",
+  } else if (elects && step.duty == Duty::leads) {
+    add(step, "leader",
         fmt::format("wins {}, with {} {}", escaped(round()), number_in(step, votes), votes));
   } else if ((has_led && (step.id == Event::step_down || step.id == Event::follow)) ||
              step.id == Event::adopt || step.id == Event::truncate) {
-    const SceneRow row = row_of(claim_of_election(step),
-                                {.phase = step.phase, .is_leaderless = log_.facts().is_leaderless});
+    const SceneRow row =
+        row_of(claim_of_election(step), {.phase = step.phase, .is_leaderless = !elects});
     add(step, step.id == Event::truncate ? "discard" : "elect",
         row.name + (row.facts.empty() ? "" : " ") + row.facts + (row.remark.empty() ? "" : ": ") +
             row.remark);
