@@ -1,7 +1,8 @@
 """Types the commands of each page in a fresh clone. `PAGE…` or `--except PAGE…` chooses pages.
 
 A page has only the programs that its own commands built. A server runs until the end of its block.
-COURSE is typed at a small terminal, which its screens must fit.
+COURSE follows the README in the same clone, as for a student. Both are typed at a small terminal, which their
+screens must fit.
 """
 import re
 import sys
@@ -10,7 +11,7 @@ import time
 from desk import Desk
 from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, first_terminal_claims_of, sentence
 
-COURSE = "docs/COURSE.md"
+README, COURSE = "README.md", "docs/COURSE.md"
 ROWS, COLUMNS = 24, 80
 PROMPT = "Enter command"
 
@@ -50,7 +51,7 @@ def watch_first_terminal(desk, page, line):
 def check_screens(desk):
     """A terminal breaks a wider line wherever it reaches the edge. `diff -y` is not ours. A prompt redraws itself."""
     for terminal in desk.terminals:
-        name = f"{COURSE}: {claims_of(terminal.command)[0]}"
+        name = claims_of(terminal.command)[0]
         wide = [line for line in terminal.shown.splitlines() if len(line) > COLUMNS and PROMPT not in line]
         if not terminal.command.startswith("diff"):
             sentence(f"{name} fits {COLUMNS} columns", not wide, "\n".join(wide))
@@ -60,38 +61,65 @@ def check_screens(desk):
                      opening and opening[0].count("\n") < ROWS, terminal.shown)
 
 
-def check_final_table(desk):
-    [table] = [block.lines for block in blocks_of(COURSE) if block.lines[0].startswith("by hand")]
-    [shown] = [terminal.shown for terminal in desk.terminals if claims_of(terminal.command)[0] == "make compare"]
-    sentence(f"{COURSE}: make compare prints the page's table", "\n".join(table) in re.sub("\n +", "\n", shown), shown)
+def latest_screen_of(desk, command):
+    shown = [terminal.shown for terminal in desk.terminals if claims_of(terminal.command)[0] == command][-1]
+    return re.sub("\n +", "\n", shown)
 
 
-def type_page(page):
-    blocks = [block for block in blocks_of(page) if block.is_run]
-    if not blocks or page == FIVE_MACHINES:
-        return
-    with Desk((ROWS, COLUMNS) if page == COURSE else None) as desk:
-        for block in blocks:
-            for line, following in zip(block.lines, [*block.lines[1:], ""]):
-                if line.startswith("> "):
-                    type_at_prompt(desk, page, line)
-                else:
-                    type_line(desk, page, line, following.startswith("> ") and re.match(r"\S*_client ", line))
-                watch_first_terminal(desk, page, line)
-                if " ctl kill " in line and following.startswith("> "):
-                    # A reader needs a moment to reach the client's terminal. A client that has not yet seen its
-                    # connection end would send the request, and could not say that it was not done.
-                    time.sleep(1)
-            desk.stop_servers()
-        if page == COURSE:
-            check_screens(desk)
-            check_final_table(desk)
+def check_table(desk, page, command, word):
+    """The command has printed the page's block whose first line has the word."""
+    [table] = [block.lines for block in blocks_of(page) if not block.is_run and word in block.lines[0]]
+    shown = latest_screen_of(desk, command)
+    sentence(f"{page}: {command} prints the page's table", "\n".join(table) in shown, shown)
+
+
+def repeat_in_phase_3(desk, block):
+    """The README asks for that. Its comments tell the answers of Raft."""
+    for line in block.lines:
+        desk.type(claims_of(line)[0].replace("PHASE=5", "PHASE=3"))
+        if " ctl kill " in line:
+            time.sleep(2)  # a reader is slower than the replicas, which miss the dead one within this time
+    desk.stop_servers()
+
+
+def type_page(desk, page):
+    for block in (block for block in blocks_of(page) if block.is_run):
+        for line, following in zip(block.lines, [*block.lines[1:], ""]):
+            if line.startswith("> "):
+                type_at_prompt(desk, page, line)
+            else:
+                type_line(desk, page, line, following.startswith("> ") and re.match(r"\S*_client ", line))
+            watch_first_terminal(desk, page, line)
+            if " ctl kill " in line and following.startswith("> "):
+                # A reader needs a moment to reach the client's terminal. A client that has not yet seen its
+                # connection end would send the request, and could not say that it was not done.
+                time.sleep(1)
+        desk.stop_servers()
+        if page == README and block.lines[0].startswith("make run"):
+            repeat_in_phase_3(desk, block)
+
+
+def type_readme_and_course():
+    with Desk((ROWS, COLUMNS)) as desk:
+        type_page(desk, README)
+        check_table(desk, README, "make demo", "5 Raft")
+        check_table(desk, README, "make compare", "by hand")
+        shown = latest_screen_of(desk, "make compare")
+        sentence(f"{README}: its operations show the usual costs", "not the usual cost" not in shown, shown)
+        type_page(desk, COURSE)
+        check_table(desk, COURSE, "make compare", "by hand")
+        check_screens(desk)
 
 
 def chosen_pages(words):
     return [page for page in all_pages() if page not in words] if words[:1] in ([], ["--except"]) else words
 
 
-for name in chosen_pages(sys.argv[1:]):
-    type_page(name)
+chosen = chosen_pages(sys.argv[1:])
+if README in chosen or COURSE in chosen:
+    type_readme_and_course()
+for name in chosen:
+    if name not in (README, COURSE, FIVE_MACHINES) and any(block.is_run for block in blocks_of(name)):
+        with Desk() as own_desk:
+            type_page(own_desk, name)
 finish()
