@@ -47,13 +47,6 @@ void assign_unquoted(std::string& text, std::optional<std::string_view> value) {
 
 }  // namespace
 
-void widen_to_clock_grain(checker::Operation& operation) {
-  operation.call -= clock_grain;
-  if (operation.returned != checker::never_returned) {
-    operation.returned += clock_grain;
-  }
-}
-
 ClientLog::Heard ClientLog::line(Micros at, std::uint64_t number, std::string_view client,
                                  Event event, std::string_view fields, std::size_t source) {
   return event == Event::request    ? request(at, number, client, fields, source)

@@ -25,14 +25,6 @@ struct ClientOperation {
   std::string_view client;  // the client's name; valid as long as the ClientLog
 };
 
-/// The most by which an event's real time may differ from its timestamp in a log, in either
-/// direction. Timestamps have only whole microseconds.
-inline constexpr std::chrono::microseconds clock_grain{2};
-
-/// Prepares an operation from a log for the checker. The order of events within one microsecond is
-/// unknown, so the operation is extended by `clock_grain` at both ends.
-void widen_to_clock_grain(checker::Operation& operation);
-
 /// Matches the request line and the result line of each operation. Lines may come in any order,
 /// since logs get rotated, merged and sorted. Memory grows with the unmatched lines, up to
 /// `alone_max`. Once the buffers have grown, a line causes no allocation.

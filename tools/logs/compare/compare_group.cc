@@ -390,14 +390,12 @@ void Group::check_truncated_value(const std::string& key, std::string_view field
   if (!value || !fields.ends_with(*value) || (value->size() > 1 && value->ends_with('"'))) {
     return;
   }
-  const bool quoted = value->starts_with('"');
-  logged_.may_be_cut(key_in_store(key, store_of(text_in(fields, "op"))),
-                     unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
-                     file_and_line() + is_cut_off);
+  logged_.may_be_cut(unquoted(std::string{*value} + (value->starts_with('"') ? "\"" : "")),
+                     {.why = file_and_line() + is_cut_off,
+                      .key = key_in_store(key, store_of(text_in(fields, "op")))});
 }
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
-  widen_to_clock_grain(logged.operation);
   if (!checker::is_about_one_key(logged.operation.verb)) {
     return logged_.pass_over(logged.operation, logged.line);
   }

@@ -86,7 +86,7 @@ void Group::add_jepsen(checker::Operation operation, std::uint64_t line) {
     const std::string why = file_and_line() + " may be cut off before its end, because no " +
                             "newline follows it. If the line is complete, add a newline";
     if (operation.verb == Verb::get) {
-      histories_.may_be_cut(operation.key, operation.value, why);
+      histories_.may_be_cut(operation.value, {.why = why, .key = operation.key});
     } else if (operation.result == Status::conflict) {  // the line's error may be cut off
       histories_.doubt({.why = why, .key = operation.key});
     }

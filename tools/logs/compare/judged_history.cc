@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <ranges>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
-
-#include "tools/logs/client_log.h"
 
 namespace kv::logs {
 namespace {
@@ -18,7 +17,6 @@ struct Earliest {
   // When the first answer arrived that shows that the key had a value.
   checker::HistoryTime had_value = checker::never_returned;
   const checker::Operation* reader = nullptr;  // the first operation that shows the value itself
-  checker::HistoryTime reader_returned = checker::never_returned;
 };
 
 void update_earliest(Earliest& earliest, const checker::Operation& operation) {
@@ -32,9 +30,9 @@ void update_earliest(Earliest& earliest, const checker::Operation& operation) {
       (swaps && operation.result == Status::conflict)) {
     earliest.had_value = std::min(earliest.had_value, operation.returned);
   }
-  if (shows_value && operation.returned < earliest.reader_returned) {
+  if (shows_value &&
+      (earliest.reader == nullptr || operation.returned < earliest.reader->returned)) {
     earliest.reader = &operation;
-    earliest.reader_returned = operation.returned;
   }
 }
 
@@ -51,7 +49,11 @@ void JudgedHistory::add(const checker::Operation& operation, std::uint64_t line,
     drop_if([this](const checker::Operation& held) { return !is_judged(held); });
   }
   if (is_judged(operation)) {
-    held_.push_back(operation);
+    checker::Operation& held = held_.emplace_back(operation);
+    held.call -= grain_;
+    if (held.returned != checker::never_returned) {
+      held.returned += grain_;
+    }
     lines_.push_back(line);
   }
   if (!client.empty()) {
@@ -62,11 +64,11 @@ void JudgedHistory::add(const checker::Operation& operation, std::uint64_t line,
 void JudgedHistory::pass_over(const checker::Operation& operation, std::uint64_t line) {
   if (!changes_something(operation.verb) ||
       (operation.result != Status::ok && operation.result != Status::unknown) ||
-      operation.call >= doubtful_from_) {
+      operation.call - grain_ >= doubtful_from_) {
     return;
   }
   const checker::Citation citation = cite(operation, line);
-  doubtful_from_ = operation.call;
+  doubtful_from_ = operation.call - grain_;
   why_doubtful_from_ = std::string{citation.file} + ": line " + std::to_string(citation.line) +
                        ": this " + std::string{name_of(operation.verb)} +
                        " may have written any key. Only operations on one register can be checked";
@@ -97,12 +99,8 @@ checker::Citation JudgedHistory::cite(const checker::Operation& operation,
   } else if (operation.client != 0) {
     citation.client = std::to_string(operation.client);
   }
-  if (before_ == Before::unknown) {
-    // The operation comes from a client's log. Undo widen_to_clock_grain(), so that the proof shows
-    // the logged times.
-    citation.call += clock_grain;
-    citation.returned -= clock_grain;
-  }
+  citation.call += grain_;  // the proof shows the logged times
+  citation.returned -= grain_;
   return citation;
 }
 
@@ -112,31 +110,23 @@ bool JudgedHistory::is_judged(const checker::Operation& operation) const {
 
 void JudgedHistory::doubt(Doubt doubt) {
   hidden_ = doubt.hides && hidden_.empty() ? doubt.why : hidden_;
-  doubts_all_ |= doubt.key.empty();
-  if (!doubt.key.empty()) {
-    doubtful_keys_.insert(std::move(doubt.key));
-  }
-  if (doubts_.size() < doubts_max && std::ranges::find(doubts_, doubt.why) == doubts_.end()) {
+  doubtful_keys_.insert(std::move(doubt.key));
+  if (doubts_.size() < doubts_max && !std::ranges::contains(doubts_, doubt.why)) {
     doubts_.push_back(std::move(doubt.why));
   }
-}
-
-void JudgedHistory::may_be_cut(std::string key, std::string text, std::string why) {
-  cuts_.push_back({std::move(key), std::move(text), std::move(why)});
 }
 
 /// Checks the values recorded by may_be_cut(). If another operation has a longer value with the
 /// same beginning, the value was probably truncated, so its key can't be judged with certainty.
 void JudgedHistory::check_cuts() {
-  for (Cut& cut : std::exchange(cuts_, {})) {
-    const auto longer = [&cut](const std::string& value) {
-      return value.size() > cut.text.size() && value.starts_with(cut.text);
+  for (const auto& [cut, if_cut] : cuts_) {
+    const auto longer = [&](const std::string& value) {
+      return value.size() > cut.size() && value.starts_with(cut);
     };
-    const bool was_cut = std::ranges::any_of(held_, [&](const checker::Operation& each) {
-      return each.key == cut.key && (longer(each.value) || longer(each.expected));
-    });
-    if (was_cut) {
-      doubt({.why = std::move(cut.why), .key = std::move(cut.key)});
+    if (std::ranges::any_of(held_, [&](const checker::Operation& each) {
+          return each.key == if_cut.key && (longer(each.value) || longer(each.expected));
+        })) {
+      doubt(if_cut);
     }
   }
 }
@@ -146,12 +136,11 @@ void JudgedHistory::check_cuts() {
 /// made-up put of that value. Returns one such key, if there is any.
 std::optional<std::string> JudgedHistory::assume_values_from_before() {
   std::unordered_map<std::string_view, Earliest> keys;
+  checker::HistoryTime begin = checker::never_returned;
   for (const checker::Operation& operation : held_) {
     update_earliest(keys[operation.key], operation);
+    begin = std::min(begin, operation.call);
   }
-  const checker::HistoryTime begin =
-      held_.empty() ? checker::HistoryTime{}
-                    : std::ranges::min(held_, {}, &checker::Operation::call).call;
   std::vector<checker::Operation> before;
   for (const auto& [key, earliest] : keys) {
     if (earliest.had_value >= earliest.write) {
@@ -160,9 +149,9 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
     checker::Operation put{.verb = Verb::put, .key = std::string{key}, .result = Status::ok};
     put.call = put.returned = begin - std::chrono::microseconds{1};
     put.value = "(a value from before)";
-    if (earliest.reader != nullptr && earliest.reader_returned < earliest.write) {
-      const checker::Operation& reader = *earliest.reader;
-      put.value = reader.verb == Verb::get ? reader.value : reader.expected;
+    if (const auto* reader = earliest.reader;
+        reader != nullptr && reader->returned < earliest.write) {
+      put.value = reader->verb == Verb::get ? reader->value : reader->expected;
     }
     before.push_back(std::move(put));
   }
@@ -194,7 +183,7 @@ std::optional<std::string> JudgedHistory::leave_out_doubtful() {
     end_at(doubtful_from_);
   }
   drop_if([this](const checker::Operation& operation) {
-    return doubts_all_ || doubtful_keys_.contains(operation.key);
+    return doubtful_keys_.contains("") || doubtful_keys_.contains(operation.key);
   });
   const auto older = before_ == Before::unknown ? assume_values_from_before() : std::nullopt;
   if (older && !why) {
@@ -214,15 +203,14 @@ std::optional<std::string> JudgedHistory::leave_out_explained(
     return why;
   }
   const std::vector<const ForeignWrite*> explanations = explanations_of(held_, foreign_writes_);
-  for (std::size_t i = 0; i < held_.size(); ++i) {
-    checker::Operation& operation = held_[i];
-    if (explanations[i] == nullptr) {
+  for (auto [operation, explanation] : std::views::zip(held_, explanations)) {
+    if (explanation == nullptr) {
       continue;
     }
     if (!why || (operation.key == counterexample.front().key &&
                  std::ranges::binary_search(counterexample, operation.call, {},
                                             &checker::Operation::call))) {
-      why = excuse_text(*explanations[i], operation.key);
+      why = excuse_text(*explanation, operation.key);
     }
     const bool has_written = operation.verb != Verb::get && operation.result == Status::ok;
     operation.result = has_written ? Status::unknown : Status::aborted;

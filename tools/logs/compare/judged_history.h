@@ -52,7 +52,8 @@ class JudgedHistory {
 
   /// Keeps at most `held_max` operations of up to about 400 bytes each. Whenever the limit is
   /// reached, half of the keys are dropped. That is safe, because keys are judged independently.
-  JudgedHistory(Before before, std::size_t held_max) : before_(before), held_max_(held_max) {}
+  JudgedHistory(Before before, std::size_t held_max)
+      : before_(before), held_max_(held_max), grain_(before == Before::unknown ? 2 : 0) {}
 
   /// Starts the next file. Line numbers run through all files, and `lines_before` is the number of
   /// lines in the earlier files.
@@ -68,9 +69,11 @@ class JudgedHistory {
   /// Registers a write that is missing from the history. Answers that this write can explain do not
   /// count as violations. The write's times must come from the same clock as the operations' times.
   void allow_for(ForeignWrite write) { foreign_writes_.push_back(std::move(write)); }
-  /// Records that the value `text` of `key` comes from a file's last line, which may be truncated.
-  /// If another operation has a longer value that begins with `text`, `why` becomes a Doubt.
-  void may_be_cut(std::string key, std::string text, std::string why);
+  /// Records that `value` comes from a file's last line, which may be truncated. The doubt applies
+  /// if another operation on its key has a longer value that begins with `value`.
+  void may_be_cut(std::string value, Doubt doubt) {
+    cuts_.emplace_back(std::move(value), std::move(doubt));
+  }
 
   std::size_t held() const { return held_.size(); }
   /// The first few reasons for doubt, without duplicates.
@@ -80,11 +83,6 @@ class JudgedHistory {
   Judgement judge(const checker::CheckLimits& limits);
 
  private:
-  struct Cut {
-    std::string key;
-    std::string text;
-    std::string why;
-  };
   struct File {
     std::string name;
     std::uint64_t lines_before = 0;
@@ -103,6 +101,9 @@ class JudgedHistory {
 
   Before before_;
   std::size_t held_max_;
+  /// A log's timestamps have only whole microseconds, and the order of events within one of them is
+  /// unknown. So each operation from a log is held with this much more time at both ends.
+  std::chrono::microseconds grain_;
   std::vector<checker::Operation> held_;
   /// The line number of each operation in held_, or 0 for a put that assume_values_from_before()
   /// added.
@@ -113,9 +114,8 @@ class JudgedHistory {
   std::vector<std::string> doubts_;
   /// Why the input may hide a violation. Empty if there is no such reason.
   std::string hidden_;
-  bool doubts_all_ = false;
-  std::unordered_set<std::string> doubtful_keys_;
-  std::vector<Cut> cuts_;
+  std::unordered_set<std::string> doubtful_keys_;  // the empty key stands for all keys
+  std::vector<std::pair<std::string, Doubt>> cuts_;
   std::vector<ForeignWrite> foreign_writes_;
   // Answers from this time on can't be judged, because an operation such as a batch may have
   // changed any key (see pass_over()). The string holds that reason, worded for the user.
