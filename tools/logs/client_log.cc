@@ -121,7 +121,7 @@ ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view 
   }
   ended_ = open_.extract(found);
   ClientOperation& ended = ended_.mapped();
-  latency_ns_ = static_cast<std::uint64_t>(us) * 1000;
+  ended.latency_us = us;
   ended.known &= !value_bytes;
   ended.line = line;
   ended.operation.result = *status;
@@ -136,15 +136,6 @@ ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view 
     set_back_ = std::max(set_back_, us - took);
   }
   return Heard::an_end;
-}
-
-std::optional<std::string> ClientLog::finish(
-    const std::function<void(const std::string& op, ClientOperation& open)>& take) {
-  for (auto& [op, open] : open_) {
-    take(op, open);
-  }
-  open_.clear();
-  return lone_ends_.empty() ? std::nullopt : std::optional{"op=" + lone_ends_.begin()->first};
 }
 
 std::optional<std::string> ClientLog::run_with_gap() const {
@@ -165,8 +156,7 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
       // To limit memory, only `names_max` clients get an entry of their own. All further clients
       // share the entry with the empty name.
       const bool has_space = clients_.size() < names_max;
-      found = clients_.try_emplace(has_space ? std::string{name} : std::string{}).first;
-      found->second.number = found->second.number == 0 ? clients_.size() : found->second.number;
+      found = clients_.emplace(has_space ? name : "", Client{.number = clients_.size() + 1}).first;
     }
     last_client_ = found->first;
     last_ = &found->second;
@@ -195,9 +185,9 @@ ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
 /// Detects a clock that was set back: then an operation with a higher sequence number has an
 /// earlier time. The lines may come in any order.
 void ClientLog::check_clock(Client& client, std::string_view op, Micros at) {
-  const std::size_t dot = std::min(op.rfind('.'), op.size());
-  const std::string_view run = op.substr(0, dot);
-  const std::uint64_t sequence = number_of(op.substr(std::min(dot + 1, op.size()))).value_or(0);
+  const std::string_view run = op.substr(0, op.rfind('.'));
+  const std::uint64_t sequence =
+      number_of(op.substr(std::min(run.size() + 1, op.size()))).value_or(0);
   if (Numbers* const numbers = numbers_of(client, op); numbers != nullptr && sequence > 0) {
     numbers->last = std::max(numbers->last, sequence);
     ++numbers->count;

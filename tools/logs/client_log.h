@@ -2,16 +2,16 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "common/checker/history.h"
-#include "tools/logs/compare_stats.h"
 #include "tools/logs/files/log_lines.h"
+#include "tools/logs/files/log_time.h"
 #include "tools/logs/model/event.h"
 
 namespace kv::logs {
@@ -23,6 +23,7 @@ struct ClientOperation {
   /// The number of the log line with the result, or of the request line if there is no result.
   std::uint64_t line = 0;
   std::string_view client;  // the client's name; valid as long as the ClientLog
+  Micros latency_us = 0;    // as the client has measured it; set by the result line
 };
 
 /// Matches the request line and the result line of each operation. Lines may come in any order,
@@ -38,9 +39,9 @@ class ClientLog {
   enum class Heard : std::uint8_t { nothing, an_end, not_understood, too_many_alone };
 
   /// Processes the log line with this `number`, from `client`. `fields` is the part of the line
-  /// after `event`. Returns `an_end` if the line completes an operation: then ended(), ended_op()
-  /// and latency_ns() describe that operation until the next call. Returns `not_understood` if a
-  /// field is missing, as in a truncated line.
+  /// after `event`. Returns `an_end` if the line completes an operation: then ended() and
+  /// ended_op() describe that operation until the next call. Returns `not_understood` if a field is
+  /// missing, as in a truncated line.
   Heard line(Micros at, std::uint64_t number, std::string_view client, Event event,
              std::string_view fields, std::size_t source);
 
@@ -51,7 +52,6 @@ class ClientLog {
 
   ClientOperation& ended() { return ended_.mapped(); }
   const std::string& ended_op() const { return ended_.key(); }
-  std::uint64_t latency_ns() const { return latency_ns_; }
 
   /// How far the clock was set back between two lines of a client, or 0 if it was not. The sequence
   /// numbers and durations of the client's operations reveal such a jump.
@@ -62,11 +62,15 @@ class ClientLog {
   /// operation IDs of that process share, or nothing if no number is missing.
   std::optional<std::string> run_with_gap() const;
 
-  /// Call this after the last file. Passes each request that has no result line to `take`; the
-  /// outcome of such an operation is unknown. If some result has no request line, returns "op=ID"
-  /// for one such result.
-  std::optional<std::string> finish(
-      const std::function<void(const std::string& op, ClientOperation& open)>& take);
+  using Open = std::unordered_map<std::string, ClientOperation>;  // by the operation's ID
+
+  /// Call this after the last file. Removes and returns the requests that have no result line. The
+  /// outcome of such an operation is unknown.
+  Open take_open() { return std::exchange(open_, {}); }
+  /// Returns the ID of one result that has no request line, if there is such a result.
+  std::optional<std::string> lone_end() const {
+    return lone_ends_.empty() ? std::nullopt : std::optional{lone_ends_.begin()->first};
+  }
 
  private:
   /// A result line whose request line has not come yet.
@@ -88,7 +92,6 @@ class ClientLog {
     std::uint64_t sequence = 0;
     Micros at = 0;
   };
-  using Open = std::unordered_map<std::string, ClientOperation>;
 
   Heard request(Micros at, std::uint64_t line, std::string_view client, std::string_view fields,
                 std::size_t source);
@@ -101,7 +104,6 @@ class ClientLog {
   /// The last completed operation. The next request reuses this map node, to save an allocation.
   Open::node_type ended_;
   std::unordered_map<std::string, LoneEnd> lone_ends_;
-  std::uint64_t latency_ns_ = 0;
   std::string op_;
   std::map<std::string, Client, std::less<>> clients_;
   std::string_view last_client_;  // the name of the client that `last_` points to

@@ -23,15 +23,6 @@ constexpr Micros clock_slack = 10'000;
 constexpr const char* is_cut_off =
     " is cut off before its end: its writer crashed or is still writing, or the copy is incomplete";
 
-std::optional<Wait::Kind> wait_of(Event event) {
-  return event == Event::slow_disk    ? std::optional{Wait::Kind::disk}
-         : event == Event::slow_queue ? std::optional{Wait::Kind::queue}
-         : event == Event::begin      ? std::optional{Wait::Kind::turn}
-         : event == Event::vote || event == Event::chosen || event == Event::commit
-             ? std::optional{Wait::Kind::votes}
-             : std::nullopt;
-}
-
 /// Whether lines with this event go into counts or sums. If a log was copied, the duplicates of
 /// such lines must be skipped, or they would count twice.
 bool counts_once(Event event) {
@@ -141,11 +132,9 @@ void Group::finish(const checker::CheckLimits& limits) {
   Judgement of_histories = histories_.judge(limits);
   of_histories.clock_offset = wall_ns_ / 1000;
   judgement_ = worse_of(std::move(of_histories), logged_.judge(limits));
-  for (const JudgedHistory* const judged : {&histories_, &logged_}) {
-    std::ranges::remove_copy_if(
-        judged->doubts(), std::back_inserter(notes_),
-        [this](const auto& each) { return std::ranges::find(notes_, each) != notes_.end(); });
-  }
+  notes_ = histories_.doubts();
+  std::ranges::copy_if(logged_.doubts(), std::back_inserter(notes_),
+                       [this](const auto& why) { return !std::ranges::contains(notes_, why); });
   if (repeated_ > 0) {
     notes_.push_back(std::to_string(repeated_) +
                      " lines appear twice, as in copies of a file; each is counted once");
@@ -160,16 +149,12 @@ void Group::end_reading() {
   log_.finish();
   end_doubts();
   // Add the requests that have no answer in any file, as operations with an unknown outcome.
-  const auto lone_end = client_log_.finish([&](const std::string& op, ClientOperation& open) {
-    const checker::Operation& operation = open.operation;
-    const Micros call = micros_of(operation.call);
-    add_clients({.verb = operation.verb, .call = call, .end = std::nullopt}, open.source, operation,
-                op, open.known);
-    hold_logged(open, op);
-  });
-  if (lone_end) {
+  for (auto& [op, open] : client_log_.take_open()) {
+    add_logged({.verb = open.operation.verb, .call = micros_of(open.operation.call)}, open, op);
+  }
+  if (const auto op = client_log_.lone_end()) {
     logged_.doubt(
-        {.why = "a client logged an answer with " + *lone_end +
+        {.why = "a client logged an answer with op=" + *op +
                 ", but no file has its request. If the log was rotated, add its older files",
          .hides = true});
   }
@@ -267,9 +252,8 @@ void Group::line(std::string_view text) {
 /// affect a log's verdict, unless it looks like a client's request or answer.
 void Group::odd_line(std::string_view text) {
   ++not_understood_;
-  const bool has_end = text.find(wire::event_field(Event::answer)) != text.npos;
-  if (text.find("client=") != text.npos &&
-      (has_end || text.find(wire::event_field(Event::request)) != text.npos)) {
+  if (text.contains("client=") && (text.contains(wire::event_field(Event::request)) ||
+                                   text.contains(wire::event_field(Event::answer)))) {
     logged_.doubt({.why = file_and_line() + " has no valid timestamp. A log line must begin with a "
                                             "time such as 2026-11-20T12:00:00.123456Z",
                    .hides = true});
@@ -371,16 +355,15 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   check_truncated_value(operation.key, fields);
   // If the wall clock jumped during the operation, the request's timestamp is misleading. The
   // duration that the client measured is still right, so use it to limit the request's time.
-  const auto us = static_cast<Micros>(client_log_.latency_ns() / 1000);
-  const Micros earliest = us > 0 ? at - us - clock_slack : INT64_MIN;
-  add_clients({.verb = operation.verb,
-               .status = operation.result,
-               .call = std::min(at, std::max(earliest, micros_of(operation.call))),
-               .end = at,
-               .latency_ns = client_log_.latency_ns(),
-               .reached_a_server = event == Event::answer},
-              clients_.source(), operation, client_log_.ended_op(), ended.known);
-  hold_logged(ended, client_log_.ended_op());
+  const Micros earliest = ended.latency_us > 0 ? at - ended.latency_us - clock_slack : INT64_MIN;
+  ended.source = clients_.source();
+  add_logged({.verb = operation.verb,
+              .status = operation.result,
+              .call = std::min(at, std::max(earliest, micros_of(operation.call))),
+              .end = at,
+              .latency_ns = static_cast<std::uint64_t>(ended.latency_us) * 1000,
+              .reached_a_server = event == Event::answer},
+             ended, client_log_.ended_op());
 }
 
 /// If the file's last line has no line end, the value at its end may be truncated. A truncated
@@ -395,7 +378,8 @@ void Group::check_truncated_value(const std::string& key, std::string_view field
                       .key = key_in_store(key, store_of(text_in(fields, "op")))});
 }
 
-void Group::hold_logged(ClientOperation& logged, std::string_view op) {
+void Group::add_logged(const Finished& finished, ClientOperation& logged, std::string_view op) {
+  add_clients(finished, logged.source, logged.operation, op, logged.known);
   if (!checker::is_about_one_key(logged.operation.verb)) {
     return logged_.pass_over(logged.operation, logged.line);
   }
@@ -414,17 +398,8 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
 // --- servers' lines ------------------------------------------------------------------------------
 
 void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
-  const bool is_operation = event == Event::request || event == Event::answer;
-  if (is_operation && is_address_probe(find_field(fields, "op").value_or(""), fields)) {
-    return;
-  }
-  if (event == Event::answer) {
-    server_answer(at, fields);
-  } else if (event == Event::request && find_field(fields, "transport") &&
-             find_field(fields, "verb")) {
-    // Count only the clients' operations on the store. A request line without `transport` or `verb`
-    // is about a replica's internal request, or about a request that does not use the store.
-    server_requests_ += outcomes_.add_request(at, node, fields) ? 1 : 0;
+  if (event == Event::request || event == Event::answer) {
+    operation_line(at, node, event, fields);
   } else if (event == Event::totals) {
     totals_.line(at, node, fields);
   } else if (event == Event::started) {
@@ -433,8 +408,12 @@ void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_
     ++retries_;
   } else if (is_campaign(event, fields)) {
     ++elections_;
-  } else if (const auto kind = wait_of(event)) {
-    wait_line(at, node, *kind, fields);
+  } else if (event == Event::slow_disk || event == Event::slow_queue) {
+    wait_line(at, node, event == Event::slow_disk ? Wait::Kind::disk : Wait::Kind::queue, fields);
+  } else if (event == Event::begin) {
+    wait_line(at, node, Wait::Kind::turn, fields);
+  } else if (event == Event::vote || event == Event::chosen || event == Event::commit) {
+    wait_line(at, node, Wait::Kind::votes, fields);
   }
   if (event == Event::in_doubt || event == Event::commit || event == Event::abort) {
     doubt_line(at, node, event, fields);
@@ -461,18 +440,17 @@ void Group::doubt_line(Micros at, std::uint32_t node, Event event, std::string_v
   if (us == 0) {
     return;
   }
-  const std::string txn = text_in(fields, "txn");
-  const std::string name = std::to_string(node) + " " + txn;
-  const auto open = open_doubts_.find(name);
-  if (event != Event::in_doubt && open != open_doubts_.end()) {
-    doubts_[open->second].when.end = at;
-    open_doubts_.erase(open);
-  } else if (open == open_doubts_.end() && doubts_.size() < doubts_max) {
-    const bool ended = event != Event::in_doubt;
-    if (!ended) {
+  const bool has_ended = event != Event::in_doubt;
+  const std::pair name{node, text_in(fields, "txn")};
+  if (open_doubts_.contains(name)) {
+    if (has_ended) {
+      doubts_[open_doubts_.extract(name).mapped()].when.end = at;
+    }
+  } else if (doubts_.size() < doubts_max) {
+    if (!has_ended) {
       open_doubts_[name] = doubts_.size();
     }
-    doubts_.push_back({.when = {at - us, ended ? at : INT64_MAX},
+    doubts_.push_back({.when = {at - us, has_ended ? at : INT64_MAX},
                        .key = text_in(fields, "key"),
                        .op = text_in(fields, "op"),
                        .node = node,
@@ -480,17 +458,28 @@ void Group::doubt_line(Micros at, std::uint32_t node, Event event, std::string_v
   }
 }
 
-void Group::server_answer(Micros at, std::string_view fields) {
+/// Counts only the clients' operations on the store. A line without `transport` or `verb` is about
+/// a replica's internal request, or about a request that does not use the store.
+void Group::operation_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
+  const std::string_view op = find_field(fields, "op").value_or("");
+  const std::optional<std::string_view> verb_name = find_field(fields, "verb");
+  if (!verb_name || !find_field(fields, "transport") || is_address_probe(op, fields)) {
+    return;
+  }
+  if (event == Event::request) {
+    server_requests_ += outcomes_.add_request(at, node, fields) ? 1 : 0;
+    return;
+  }
   const std::optional<Status> status = named<Status>(find_field(fields, "result").value_or(""));
-  const std::optional<Verb> verb = named<Verb>(find_field(fields, "verb").value_or(""));
-  if (!find_field(fields, "transport") || !verb || !status) {  // not a client's store operation
+  const std::optional<Verb> verb = named<Verb>(*verb_name);
+  if (!verb || !status) {
     return;
   }
   const std::uint64_t us = number_in(fields, "us");
   const Micros call = at - static_cast<Micros>(us);
   const Finished finished{
       .verb = *verb, .status = *status, .call = call, .end = at, .latency_ns = us * 1000};
-  if (outcomes_.add_answer(find_field(fields, "op").value_or(""), finished)) {
+  if (outcomes_.add_answer(op, finished)) {
     servers_.add(finished);
   }
 }
@@ -512,9 +501,7 @@ void Group::history_line(std::string_view text) {
     // If the line's answer looks wrong, the doubt turns the verdict into "cannot tell".
     std::optional<checker::Operation> answer = answer_in_cut_line(text);
     if (answer) {
-      const std::uint32_t store = store_at(micros_of(answer->call) + wall_ns_ / 1000);
-      answer->key = key_in_store(std::move(answer->key), store);
-      histories_.add(*answer, tally_.lines);
+      hold_history(*answer);
     }
     return histories_.doubt({.why = file_and_line() + " is cut off before its end" +
                                     (answer ? "" : ", and was left out") +
@@ -532,11 +519,6 @@ void Group::history_line(std::string_view text) {
     }
     return;
   }
-  const std::size_t key_bytes = operation_.key.size();
-  const std::uint32_t store = store_at(micros_of(operation_.call) + wall_ns_ / 1000);
-  operation_.key = key_in_store(std::move(operation_.key), store);
-  histories_.add(operation_, tally_.lines);
-  operation_.key.resize(key_bytes);
   const std::chrono::nanoseconds wall{wall_ns_};
   Finished finished{.verb = operation_.verb,
                     .status = operation_.result,
@@ -548,6 +530,7 @@ void Group::history_line(std::string_view text) {
         static_cast<std::uint64_t>((operation_.returned - operation_.call).count());
   }
   add_clients(finished, clients_.source(), operation_, id);
+  hold_history(operation_);
 }
 
 void Group::add_clients(const Finished& finished, std::size_t source,

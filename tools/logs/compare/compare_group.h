@@ -134,7 +134,7 @@ class Group {
   void run_line(Micros at, std::string_view text, const LineHead& head);
   void keep(Step step);
   void server_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
-  void server_answer(Micros at, std::string_view fields);
+  void operation_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
   void wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::string_view fields);
   void doubt_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
   void end_doubts();
@@ -145,10 +145,10 @@ class Group {
   void history_line(std::string_view text);
   void add_clients(const Finished& finished, std::size_t source,
                    const checker::Operation& operation, std::string_view id, bool has_value = true);
-  void hold_logged(ClientOperation& logged, std::string_view op);
+  void add_logged(const Finished& finished, ClientOperation& logged, std::string_view op);
   std::string file_and_line() const;
   std::uint32_t store_of(std::string_view op) const;
-  std::uint32_t store_at(Micros at) const;
+  void hold_history(checker::Operation& operation);
   static std::string key_in_store(std::string key, std::uint32_t store);
   void allow_for_foreign_writes();
 
@@ -167,8 +167,8 @@ class Group {
   bool has_history_ = false;
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;
-  /// Maps the text "NODE TRANSACTION" to an index in doubts_, for each wait that has not ended yet.
-  std::map<std::string, std::size_t> open_doubts_;
+  /// Maps a node and a transaction to an index in doubts_, for each wait that has not ended yet.
+  std::map<std::pair<std::uint32_t, std::string>, std::size_t> open_doubts_;
   SlowOperations slow_;
   File file_;
   SeenLines seen_;

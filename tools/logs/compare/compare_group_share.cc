@@ -31,10 +31,14 @@ std::uint32_t Group::store_of(std::string_view op) const {
   return found != share_.stores.end() ? found->second : file_.is_borrowed ? RunShare::elsewhere : 0;
 }
 
-std::uint32_t Group::store_at(Micros at) const {
+/// Holds the current line's operation for judging, and changes its key to that of its store.
+void Group::hold_history(checker::Operation& operation) {
   const std::vector<Micros>& starts = share_.store_starts;
-  const auto begun = std::ranges::upper_bound(starts, at) - starts.begin();
-  return static_cast<std::uint32_t>(std::max<std::ptrdiff_t>(begun - 1, 0));
+  const Micros at = micros_of(operation.call) + wall_ns_ / 1000;
+  const auto begun =
+      static_cast<std::uint32_t>(std::ranges::upper_bound(starts, at) - starts.begin());
+  operation.key = key_in_store(std::move(operation.key), std::max(begun, 1U) - 1);
+  histories_.add(operation, tally_.lines);
 }
 
 /// If a run's servers started with new data several times, each set of data (a "store") must be
