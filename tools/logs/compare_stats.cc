@@ -4,7 +4,7 @@
 #include <bit>
 #include <cmath>
 #include <functional>
-#include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "tools/logs/model/intervals.h"
@@ -34,7 +34,7 @@ Micros drawn_outage_min_of(const load::Histogram& latency) {
 }
 
 std::vector<Interval> union_of(std::vector<Interval> some, const std::vector<Interval>& more) {
-  std::ranges::copy(more, std::back_inserter(some));
+  some.append_range(more);
   return united(std::move(some));
 }
 
@@ -254,13 +254,10 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
     source = sources_.size();
     begin_source();
   }
-  Interval& interval = sources_[source] ? *sources_[source]
-                                        : sources_[source].emplace(Interval{operation.call, end});
-  interval.begin = std::min(interval.begin, operation.call);
-  interval.end = std::max(interval.end, end);
+  const Interval before = sources_[source].value_or(Interval{operation.call, end});
+  sources_[source] = Interval{std::min(before.begin, operation.call), std::max(before.end, end)};
   ++asked_;
   ++by_status_[static_cast<std::size_t>(operation.status)];
-  writes_asked_ += write ? 1 : 0;
   series_.add(end, write, good, operation.latency_ns);
   all_.add(operation, good);
   (write ? writes_ : reads_).add(operation, good);
@@ -272,6 +269,7 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
     changes_.add(operation, good);
   }
   if (write) {
+    ++writes_asked_;
     sample_write(operation);
   }
   if (operation.status == Status::ok && write) {
@@ -296,10 +294,7 @@ void OperationStats::sample_write(const Finished& operation) {
                              .node = operation.node});
   if (sampled_writes_.size() >= sampled_writes_max) {
     one_write_in_ *= 2;
-    for (std::size_t i = 0; i < sampled_writes_max / 2; ++i) {
-      sampled_writes_[i] = sampled_writes_[2 * i];
-    }
-    sampled_writes_.resize(sampled_writes_max / 2);
+    sampled_writes_ = sampled_writes_ | std::views::stride(2) | std::ranges::to<std::vector>();
   }
 }
 

@@ -86,13 +86,13 @@ BOOST_AUTO_TEST_CASE(a_history_gives_the_exact_operation_counts_latencies_and_st
   BOOST_TEST(row.name == "phase5_raft");
   BOOST_TEST(row.seen_by_clients);
   BOOST_TEST(row.operations == 8U);
-  is_exactly(row.per_second, 5 / 2.0);  // five answers in the 2 s from 1000 ms to 3000 ms
+  is_exactly(row.all.per_second, 5 / 2.0);  // five answers in the 2 s from 1000 ms to 3000 ms
   BOOST_TEST(row.aborted == 1U);
   BOOST_TEST(row.unavailable == 1U);
   BOOST_TEST(row.unknown == 1U);
   // The median of the five latencies 10, 10, 400, 540 and 990 ms.
-  BOOST_TEST(std::abs(row.p50_us / 400'000 - 1) < 0.001);
-  BOOST_TEST(std::abs(row.p99_us / 990'000 - 1) < 0.001);
+  BOOST_TEST(std::abs(row.all.p50_us / 400'000 - 1) < 0.001);
+  BOOST_TEST(std::abs(row.all.p99_us / 990'000 - 1) < 0.001);
   is_exactly(row.longest_stall_s, 0.99);  // the last put waited from 2010 ms to 3000 ms
   // Clients waited for a successful write from 1020 to 1420 ms, and from 1420 to 3000 ms.
   is_exactly(*row.without_writes_s, 0.4 + 1.58);
@@ -122,8 +122,8 @@ BOOST_AUTO_TEST_CASE(a_client_log_gives_exact_statistics) {
   const Row row = logs.rows().at(0);
   BOOST_TEST(row.operations == 5U);
   BOOST_TEST(row.unknown == 2U);
-  is_exactly(row.per_second, 3 / 0.51);
-  BOOST_TEST(std::abs(row.p50_us / 8000 - 1) < 0.001);
+  is_exactly(row.all.per_second, 3 / 0.51);
+  BOOST_TEST(std::abs(row.all.p50_us / 8000 - 1) < 0.001);
   is_exactly(row.longest_stall_s, 0.48);
   is_exactly(*row.without_writes_s, 0.48);
   BOOST_TEST((row.linearizable.verdict == Verdict::yes), row.linearizable.why);
@@ -179,7 +179,7 @@ BOOST_AUTO_TEST_CASE(without_client_logs_the_operations_come_from_the_servers_lo
   BOOST_TEST(!row.seen_by_clients);
   BOOST_TEST(row.operations == 11U);
   BOOST_TEST(row.unknown == 1U);
-  BOOST_TEST(std::abs(row.p50_us / 500 - 1) < 0.001);
+  BOOST_TEST(std::abs(row.all.p50_us / 500 - 1) < 0.001);
   // A stall counts only while a request is open, which is 1 ms at most.
   is_exactly(row.longest_stall_s, 0.001);
   BOOST_TEST((row.linearizable.verdict == Verdict::nothing_to_judge));
@@ -261,9 +261,9 @@ BOOST_AUTO_TEST_CASE(the_rate_of_a_run_counts_overlapping_time_only_once) {
   const std::vector<Row> rows = logs.rows();
   BOOST_TEST_REQUIRE(rows.size() == 2U);
   BOOST_TEST(rows[0].name == "phase1_sockets");
-  is_exactly(rows[0].per_second, 1.0);  // clients sent requests for two seconds
+  is_exactly(rows[0].all.per_second, 1.0);  // clients sent requests for two seconds
   BOOST_TEST(rows[1].name == "phase3_2pc");
-  is_exactly(rows[1].per_second, 1.0);
+  is_exactly(rows[1].all.per_second, 1.0);
 }
 
 BOOST_AUTO_TEST_CASE(the_time_under_faults_counts_only_while_clients_are_sending_requests) {

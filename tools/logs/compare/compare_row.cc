@@ -38,11 +38,15 @@ constexpr Micros election_us_max = 2'000'000;
 /// Nodes with higher numbers are ignored when checking which nodes reach a majority.
 constexpr std::uint32_t reach_nodes_max = 64;
 
+double seconds_of(Micros time) {
+  return static_cast<double>(time) * 1e-6;
+}
+
 /// Returns for how many seconds at least one fault was active while clients sent requests.
 double troubled_seconds(const Group& group) {
   const std::vector<Interval> spans = group.operations().served_spans();
   const std::vector<Interval> faults = transformed(group.log().timeline().faults(), &Trouble::when);
-  return static_cast<double>(total_length(spans) - total_length(without(spans, faults))) * 1e-6;
+  return seconds_of(total_length(spans) - total_length(without(spans, faults)));
 }
 
 /// Whether this node can reach a majority of working members while the faults in `troubles` last.
@@ -199,10 +203,6 @@ void count_outages(const Group& group, Row& row) {
   row.acceptors_failed = timeline.dead_roles(Role::acceptor).size();
 }
 
-double quantile_in_us(const load::Histogram& latency, double share) {
-  return static_cast<double>(latency.quantile(share).count()) * 1e-3;
-}
-
 bool is_load(const OperationStats& operations) {
   return operations.asked() >= load_operations_min &&
          operations.per_second(operations.answered()) >= load_per_second_min &&
@@ -210,10 +210,10 @@ bool is_load(const OperationStats& operations) {
 }
 
 Speed speed_of(const OperationStats& operations, const load::Histogram& latency) {
-  return {.answered = latency.count(),
-          .per_second = operations.per_second(latency.count()),
-          .p50_us = quantile_in_us(latency, 0.5),
-          .p99_us = quantile_in_us(latency, 0.99)};
+  const auto us = [&](double share) {
+    return static_cast<double>(latency.quantile(share).count()) * 1e-3;
+  };
+  return {latency.count(), operations.per_second(latency.count()), us(0.5), us(0.99), us(0.999)};
 }
 
 /// Returns the number of writes by which to divide the servers' message and sync counts, to get the
@@ -249,7 +249,7 @@ Result<> count_costs(const Group& group, Row& row) {
   if (const Micros counted = counts.counted_time(); !group.is_foreign() && counted > 0) {
     row.other_messages_per_second =
         (static_cast<double>(totals.messages) - static_cast<double>(totals.write_messages)) /
-        (static_cast<double>(counted) * 1e-6);
+        seconds_of(counted);
   }
   if (group.operations().writes_answered() == 0) {
     return {};
@@ -308,16 +308,10 @@ Row row_of(const Group& group) {
   const OperationStats& operations = group.operations();
   load::Histogram latency = operations.read_latency();
   latency.merge(operations.write_latency());
-  const auto seconds = [](const std::optional<Micros>& time) {
-    return time ? std::optional{static_cast<double>(*time) * 1e-6} : std::nullopt;
-  };
   Row row{.name = group.name(),
           .seen_by_clients = group.seen_by_clients(),
           .operations = operations.asked(),
-          .per_second = operations.per_second(operations.answered()),
-          .p50_us = quantile_in_us(latency, 0.5),
-          .p99_us = quantile_in_us(latency, 0.99),
-          .p999_us = quantile_in_us(latency, 0.999),
+          .all = speed_of(operations, latency),
           .reads = speed_of(operations, operations.read_latency()),
           .writes = speed_of(operations, operations.write_latency()),
           .aborted = operations.of(Status::aborted),
@@ -325,9 +319,9 @@ Row row_of(const Group& group) {
           .unavailable = operations.of(Status::unavailable),
           .unknown = operations.of(Status::unknown),
           .has_replicas = group.has_replicas(),
-          .longest_stall_s = static_cast<double>(operations.longest_stall()) * 1e-6,
-          .without_writes_s = seconds(operations.without_writes()),
-          .without_reads_s = seconds(operations.without_reads()),
+          .longest_stall_s = seconds_of(operations.longest_stall()),
+          .without_writes_s = operations.without_writes().transform(seconds_of),
+          .without_reads_s = operations.without_reads().transform(seconds_of),
           .troubled_s = troubled_seconds(group),
           .linearizable = group.judgement(),
           .not_understood = group.lines_not_understood(),

@@ -11,12 +11,13 @@
 
 namespace kv::logs {
 
-/// The successful reads, or writes, of a run.
+/// The successful operations of a run: all of them, its reads, or its writes.
 struct Speed {
   std::uint64_t answered = 0;
   double per_second = 0;
   double p50_us = 0;
   double p99_us = 0;
+  double p999_us = 0;
 };
 
 /// The unrounded numbers of a row. An empty optional means "not applicable" or "not counted".
@@ -24,10 +25,7 @@ struct Row {
   std::string name;
   bool seen_by_clients = true;
   std::uint64_t operations = 0;
-  double per_second = 0;
-  double p50_us = 0;
-  double p99_us = 0;
-  double p999_us = 0;
+  Speed all;
   Speed reads;
   Speed writes;
   std::optional<double> messages_per_write;

@@ -52,10 +52,10 @@ json::object json_of(const Row& row) {
   object["name"] = row.name;
   object["clients"] = row.seen_by_clients;
   object["operations"] = row.operations;
-  object["per_second"] = row.per_second;
-  object["p50_ms"] = row.p50_us * 1e-3;
-  object["p99_ms"] = row.p99_us * 1e-3;
-  object["p999_ms"] = row.p999_us * 1e-3;
+  object["per_second"] = row.all.per_second;
+  object["p50_ms"] = row.all.p50_us * 1e-3;
+  object["p99_ms"] = row.all.p99_us * 1e-3;
+  object["p999_ms"] = row.all.p999_us * 1e-3;
   add_speed(object, "write", row.writes);
   add_speed(object, "read", row.reads);
   object["retried"] = row.retried;

@@ -1,8 +1,10 @@
 #include "tools/logs/compare/server_totals.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "common/core/transformed.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/intervals.h"
 
@@ -43,11 +45,9 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
   for (const auto& [name, count] : counts) {
     now.*count = number_in(fields, name);
   }
-  const auto is_less_than = [&now](const Totals& before) {
-    return now.messages < before.messages || now.records < before.records ||
-           now.syncs < before.syncs;
-  };
-  if (processes.empty() || is_less_than(processes.back().totals)) {
+  // Counts that fall show a restart whose `started` line is missing.
+  if (processes.empty() || now.messages < processes.back().totals.messages ||
+      now.records < processes.back().totals.records || now.syncs < processes.back().totals.syncs) {
     processes.push_back({.totals = {}, .counted = {at, at}});
   }
   processes.back().totals = now;
@@ -56,24 +56,17 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
 
 Totals ServerTotals::sum() const {
   Totals sum;
-  for (const auto& [node, processes] : nodes_) {
-    for (const Process& process : processes) {
-      for (const auto& [name, count] : counts) {
-        sum.*count += process.totals.*count;
-      }
+  for (const Process& process : nodes_ | std::views::values | std::views::join) {
+    for (const auto& [name, count] : counts) {
+      sum.*count += process.totals.*count;
     }
   }
   return sum;
 }
 
 Micros ServerTotals::counted_time() const {
-  std::vector<Interval> times;
-  for (const auto& [node, processes] : nodes_) {
-    for (const Process& process : processes) {
-      times.push_back(process.counted);
-    }
-  }
-  return total_length(united(std::move(times)));
+  return total_length(
+      united(transformed(nodes_ | std::views::values | std::views::join, &Process::counted)));
 }
 
 /// Returns the time from a process's last `totals` line to the end of the process. A replica with
