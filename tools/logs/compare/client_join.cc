@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
+#include <optional>
+#include <ranges>
 
 #include "common/checker/operation.h"
 #include "common/core/hash.h"
@@ -12,7 +14,6 @@
 namespace kv::logs {
 namespace {
 
-constexpr std::uint32_t first_durable_phase = 3;
 /// A server counts as running for this long before its logged start and after its logged end. The
 /// log is not exact: for example, a server accepts connections a moment before it logs its start.
 constexpr Micros life_slack_us = 100'000;
@@ -34,7 +35,7 @@ void add_addresses(std::vector<std::string>& addresses, std::string_view text) {
   while (!text.empty()) {
     const std::string_view word = text.substr(0, text.find_first_of(" ,"));
     text.remove_prefix(std::min(text.size(), word.size() + 1));
-    if (word.find(':') != word.npos && std::ranges::find(addresses, word) == addresses.end()) {
+    if (word.contains(':') && !std::ranges::contains(addresses, word)) {
       addresses.emplace_back(word);
     }
   }
@@ -61,14 +62,11 @@ bool arrives_at(std::string_view called, std::string_view listened) {
 /// Whether this server listens at one of the client's addresses, for the transport (TCP, UDP or
 /// RPC) that the client uses. A TCP client that calls a server's RPC port does not match.
 bool listens_to(const ServerLife& life, const auto& client) {
-  for (std::size_t i = 0; i < life.addresses.size(); ++i) {
-    const auto arrives = [&](const auto& called) { return arrives_at(called, life.addresses[i]); };
-    if ((client.door.empty() || client.door == life.doors[i]) &&
-        std::ranges::any_of(client.addresses, arrives)) {
-      return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(life.doors, [&client](const Door& door) {
+    const auto arrives = [&](const auto& called) { return arrives_at(called, door.second); };
+    return (client.door.empty() || client.door == door.first) &&
+           std::ranges::any_of(client.addresses, arrives);
+  });
 }
 
 bool may_run_at(const ServerLife& life, Micros at) {
@@ -166,7 +164,6 @@ ClientJoin::Operation* ClientJoin::operation_of(std::string_view id, Micros at,
 // --- servers -------------------------------------------------------------------------------------
 
 void ClientJoin::read_servers(std::uint32_t folder) {
-  const std::size_t first = servers_.size();
   for (const File& file : files_) {
     if (file.folder != folder || !file.has_servers) {
       continue;
@@ -187,10 +184,6 @@ void ClientJoin::read_servers(std::uint32_t folder) {
       }
     };
     static_cast<void>(read_timed_lines({file.path}, take));
-  }
-  for (std::size_t i = first; i < servers_.size(); ++i) {
-    const std::uint32_t phase = servers_[i].phase;  // 0: the servers are not Quintet's
-    servers_[i].lives.finish(phase == 0 || phase >= first_durable_phase);
   }
 }
 
@@ -252,6 +245,9 @@ void ClientJoin::check_foreign_write(Micros at, Servers& servers, std::uint32_t 
 // --- operations that no server logged ------------------------------------------------------------
 
 void ClientJoin::finish() {
+  for (Servers& servers : servers_) {
+    servers.lives.finish(servers.has_disks());
+  }
   for (const Operation& each : operations_) {
     if (each.answered) {
       answered_calls_.push_back(each.at);
@@ -278,17 +274,18 @@ void ClientJoin::assign_all_of(Client& client) {
     Operation& operation = operations_[i];
     passed += operation.logged ? 1 : 0;
     if (!operation.logged) {
+      const Operation* const previous = passed > 0 ? logged[passed - 1] : nullptr;
       const Operation* const next = passed < logged.size() ? logged[passed] : nullptr;
-      std::optional<Destination> destination =
-          by_neighbour(passed > 0 ? logged[passed - 1] : nullptr, operation);
-      destination = destination ? destination : by_neighbour(next, operation);
-      destination = destination ? destination : by_address(operation);
-      const Operation* const followed = before != nullptr ? before : next;
-      if (!destination && !operation.answered && followed != nullptr) {
-        destination = Destination{followed->servers, followed->store};
+      const Operation* followed = shares_servers(previous, operation) ? previous
+                                  : shares_servers(next, operation)   ? next
+                                                                      : nullptr;
+      if (followed == nullptr && !assign_by_address(operation) && !operation.answered) {
+        followed = before != nullptr ? before : next;
       }
-      operation.servers = destination.value_or(Destination{}).servers;
-      operation.store = destination.value_or(Destination{}).store;
+      if (followed != nullptr) {
+        operation.servers = followed->servers;
+        operation.store = followed->store;
+      }
     }
     before = operation.logged || operation.answered ? &operation : before;
   }
@@ -299,9 +296,7 @@ void ClientJoin::assign_all_of(Client& client) {
 /// the process at the address that the client called.
 std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   std::optional<std::uint32_t> store;
-  const std::vector<ServerLife>& lives = servers_[logged.servers].lives.all();
-  for (std::size_t i = lives.size(); i-- > 0;) {
-    const ServerLife& life = lives[i];
+  for (const ServerLife& life : std::views::reverse(servers_[logged.servers].lives.all())) {
     if (life.writer.first != logged.node || life.when.begin > logged.logged_at) {
       continue;
     }
@@ -315,22 +310,18 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   return store.value_or(0);
 }
 
-/// Guesses the destination of an `operation` that no server has logged. `neighbour` is the same
-/// client's previous or next operation, which a server has logged. Returns the neighbour's
-/// destination, if those servers were running at the time of `operation`. Both the client and a
-/// server logged the neighbour's request, which gives the offset between their clocks.
-std::optional<ClientJoin::Destination> ClientJoin::by_neighbour(const Operation* neighbour,
-                                                                const Operation& operation) const {
+/// Whether the servers of `neighbour` were running at the time of `operation`, which no server has
+/// logged. `neighbour` is the same client's previous or next operation that a server has logged.
+/// Both sides logged its request, which gives the offset between their clocks.
+bool ClientJoin::shares_servers(const Operation* neighbour, const Operation& operation) const {
   if (neighbour == nullptr) {
-    return std::nullopt;
+    return false;
   }
   const Micros at = operation.at + (neighbour->logged_at - neighbour->at);
-  const bool served =
-      std::ranges::any_of(servers_[neighbour->servers].lives.all(), [&](const ServerLife& life) {
-        return life.store == neighbour->store && at >= life.when.begin &&
-               at <= life.when.end + (life.stopped ? 0 : life_slack_us);
-      });
-  return served ? std::optional{Destination{neighbour->servers, neighbour->store}} : std::nullopt;
+  return std::ranges::any_of(servers_[neighbour->servers].lives.all(), [&](const ServerLife& life) {
+    return life.store == neighbour->store && at >= life.when.begin &&
+           at <= life.when.end + (life.stopped ? 0 : life_slack_us);
+  });
 }
 
 /// Whether the time `at` lies between the end of the server process `life` and that server's
@@ -349,18 +340,17 @@ bool ClientJoin::is_misaddressed(const Operation& operation) const {
   for (const Servers& servers : servers_) {
     for (const ServerLife& life : servers.lives.all()) {
       const bool is_here = servers.folder == files_[operation.file].folder;
-      has_addresses |= is_here && !life.addresses.empty();
+      has_addresses |= is_here && !life.doors.empty();
       listened = listened || (is_here && listens_to(life, client));
     }
   }
   return has_addresses && !listened;
 }
 
-/// Finds the server that listened at the client's target address. If several did, the one that
-/// started last wins. If a cluster's servers logged no addresses, they may have listened at any
-/// address, so that cluster always matches.
-std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& operation) const {
-  std::optional<Destination> destination;
+/// Assigns the operation to the server that listened at the client's target address, or returns
+/// false. If several did, the one that started last wins. If a cluster's servers logged no
+/// addresses, they may have listened at any address, so that cluster always matches.
+bool ClientJoin::assign_by_address(Operation& operation) const {
   // The rank of the best match so far: whether that server was certainly running at the time of the
   // operation, and when it started.
   std::pair<bool, Micros> best{false, INT64_MIN};
@@ -368,7 +358,7 @@ std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& o
     const std::vector<ServerLife>& lives = servers_[servers].lives.all();
     for (const ServerLife& life : lives) {
       const auto logs_address = [&life](const ServerLife& each) {
-        return each.store == life.store && !each.addresses.empty();
+        return each.store == life.store && !each.doors.empty();
       };
       const bool has_address = may_run_at(life, operation.at) || awaits_restart(operation.at, life);
       if (!life.start_logged || !has_address ||
@@ -380,11 +370,12 @@ std::optional<ClientJoin::Destination> ClientJoin::by_address(const Operation& o
                             life.when.begin};
       if (claim > best) {
         best = claim;
-        destination = Destination{servers, life.store};
+        operation.servers = servers;
+        operation.store = life.store;
       }
     }
   }
-  return destination;
+  return operation.servers != none;
 }
 
 }  // namespace kv::logs

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,12 +37,14 @@ class ClientJoin {
   /// The servers of one phase in one folder.
   struct Servers {
     std::uint32_t folder = 0;
-    std::uint32_t phase = 0;
+    std::uint32_t phase = 0;  // 0: the servers are not Quintet's
     ServerLives lives;
     ForeignWriteReader foreign_writes;
     /// The largest proven difference between the clocks of these servers and of their clients. The
     /// real difference may be larger.
     Micros clock_skew = 0;
+
+    bool has_disks() const { return phase != 1 && phase != 2; }
   };
   struct File {
     std::string path;
@@ -91,10 +92,6 @@ class ClientJoin {
     std::string door;  // the client's transport: tcp, udp or rpc; empty if unknown
     std::vector<std::uint32_t> operations;
   };
-  struct Destination {
-    std::uint32_t servers = none;
-    std::uint32_t store = 0;
-  };
 
   void client_line(Micros at, std::string_view name, Event event, std::string_view fields);
   void history_line(std::string_view line, std::size_t number);
@@ -105,10 +102,9 @@ class ClientJoin {
                            bool is_in_a_log);
   void assign_all_of(Client& client);
   std::uint32_t store_of(const Operation& logged) const;
-  std::optional<Destination> by_neighbour(const Operation* neighbour,
-                                          const Operation& operation) const;
+  bool shares_servers(const Operation* neighbour, const Operation& operation) const;
   bool awaits_restart(Micros at, const ServerLife& life) const;
-  std::optional<Destination> by_address(const Operation& operation) const;
+  bool assign_by_address(Operation& operation) const;
 
   std::vector<File> files_;
   std::deque<Servers> servers_;

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -67,7 +68,6 @@ void leave_out(const fs::path& folder, Files& files) {
 /// Copies the writes that no client's log shows (see ForeignWrite) into `share`. A write is added
 /// once for every store whose servers were running at its time.
 void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
-  const bool has_disks = servers.phase != 1 && servers.phase != 2;
   // The write's times come from a server's clock, but are compared with clients' times. So widen
   // them by the difference between the clocks. The measured difference is only a lower bound, so
   // use twice as much.
@@ -77,7 +77,7 @@ void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
     // so its missing keys need no such excuse.
     if (const std::optional<Interval> gap = servers.lives.gap_at_end_of(life)) {
       const ForeignWrite write{.source = ForeignWrite::Source::kill,
-                               .verb = has_disks ? Verb::update : Verb::put,
+                               .verb = servers.has_disks() ? Verb::update : Verb::put,
                                .visible_from = gap->begin - slack,
                                .done_at = gap->end + slack,
                                .concerns_histories = false};
@@ -96,7 +96,7 @@ void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
       // A server without a disk forgets the write when its process ends, so `done_at` is no later
       // than that end.
       write.done_at =
-          std::min(write.done_at, has_disks ? INT64_MAX - slack : life.when.end) + slack;
+          std::min(write.done_at, servers.has_disks() ? INT64_MAX - slack : life.when.end) + slack;
     }
   }
 }
@@ -404,7 +404,7 @@ void RunFinder::share_histories() {
 void RunFinder::borrow(std::uint32_t run, std::uint32_t file) {
   const std::string& path = join_.files()[file].path;
   RunShare& share = found_.runs[run];
-  if (std::ranges::find(share.files.readable, path) == share.files.readable.end()) {
+  if (!std::ranges::contains(share.files.readable, path)) {
     share.files.readable.push_back(path);
     share.borrowed.insert(path);
   }
@@ -443,8 +443,7 @@ void RunFinder::report_left_out() {
                                "phase; also pass the folder with the servers' logs");
       }
     } else if (!share.stores.empty() && std::ranges::none_of(join_.files(), is_own_history)) {
-      std::ranges::transform(share.files.missed, std::back_inserter(found_.notes),
-                             &MissedFile::why);
+      found_.notes.append_range(share.files.missed | std::views::transform(&MissedFile::why));
       share.files = {};
     }
   }

@@ -45,8 +45,8 @@ void take_addresses(ServerLife& life, std::string_view fields) {
       value.erase(0, rpc + std::string_view{" rpc="}.size());
     }
     if (value.contains(':')) {
-      life.addresses.push_back(value.substr(0, value.find(' ')));
-      life.doors.emplace_back(field.name == "at" ? "rpc" : field.name);
+      life.doors.emplace_back(field.name == "at" ? "rpc" : field.name,
+                              value.substr(0, value.find(' ')));
     }
   }
 }
@@ -94,7 +94,7 @@ Micros ServerLives::latest_end_of(const ServerLife& life) const {
   const auto last = std::ranges::find_if(lives_, [&](const ServerLife& each) {
     return each.stopped && each.when.end >= life.when.end &&
            (is_cluster(each) ? serve_together(each, life)
-                             : !life.addresses.empty() && each.addresses == life.addresses);
+                             : !life.doors.empty() && each.doors == life.doors);
   });
   return last == lives_.end() ? INT64_MAX : last->when.end;
 }
@@ -149,7 +149,7 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
     lives[i].when.end = lives[i].stopped ? lives[i].when.end : last;
     lives[i].restarts_at = next;
   }
-  std::ranges::move(lives, std::back_inserter(lives_));
+  lives_.append_range(lives);
 }
 
 /// Decides which store (set of data) each server process served. Each store is later checked for
@@ -190,7 +190,7 @@ bool ServerLives::serve_together(const ServerLife& one, const ServerLife& other)
     return one.when.begin == other.when.begin || !one.start_logged || !other.start_logged;
   }
   const std::pair folders{folder_above(one.data), folder_above(other.data)};
-  return std::ranges::find(rivals_, folders) == rivals_.end();
+  return !std::ranges::contains(rivals_, folders);
 }
 
 /// Returns the index of the earlier server process whose data the process `life` should still have.

@@ -22,14 +22,16 @@ namespace kv::logs {
 /// of its log.
 using LogWriterName = std::pair<std::uint32_t, std::string>;
 
+/// A transport, such as "tcp" or "rpc", and the HOST:PORT at which a server listens for it.
+using Door = std::pair<std::string, std::string>;
+
 struct ServerLife {
   LogWriterName writer;
   /// The time in which the process ran. Without a clean stop, it ends at the last logged line.
   Interval when;
   bool start_logged = false;  // false if the log begins after the start, or omits level info
   bool stopped = false;       // the process stopped cleanly, as by Ctrl-C
-  std::vector<std::string> addresses;  // HOST:PORT
-  std::vector<std::string> doors;      // the transport of each address: tcp, udp, rpc …
+  std::vector<Door> doors;
   std::string data;          // the data directory; empty if there is none, or it is not logged
   bool began_empty = false;  // the data directory had no records at the start
   /// The set of data that the process served; numbered from 0, in time order.
