@@ -68,7 +68,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_v
   ClientOperation& open = ended_.mapped();
   open.source = source;
   open.line = line;
-  open.client = last_client_;
+  open.client = asking.name;
   open.operation.client = asking.number;
   open.operation.call = history_time(at);
   open.operation.returned = checker::never_returned;
@@ -149,19 +149,16 @@ std::optional<std::string> ClientLog::run_with_gap() const {
   return std::nullopt;
 }
 
+/// To limit memory, only `names_max` clients get an entry of their own. All further clients share
+/// the entry with the empty name.
 ClientLog::Client& ClientLog::client_of(std::string_view name) {
-  if (last_ == nullptr || name != last_client_) {
-    auto found = clients_.find(name);
-    if (found == clients_.end()) {
-      // To limit memory, only `names_max` clients get an entry of their own. All further clients
-      // share the entry with the empty name.
-      const bool has_space = clients_.size() < names_max;
-      found = clients_.emplace(has_space ? name : "", Client{.number = clients_.size() + 1}).first;
-    }
-    last_client_ = found->first;
-    last_ = &found->second;
+  auto found = clients_.find(name);
+  if (found == clients_.end()) {
+    name = clients_.size() < names_max ? name : "";
+    found = clients_.emplace(name, Client{.number = clients_.size() + 1}).first;
+    found->second.name = found->first;
   }
-  return *last_;
+  return found->second;
 }
 
 void ClientLog::pass_over(std::string_view client, std::string_view op) {
@@ -174,7 +171,7 @@ void ClientLog::pass_over(std::string_view client, std::string_view op) {
 /// that sent `op`. Returns null if the client has too many runs to track another.
 ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
   const std::string_view begin =
-      op.substr(0, std::min(op.rfind('.'), last_client_.size() + run_bytes));
+      op.substr(0, std::min(op.rfind('.'), client.name.size() + run_bytes));
   auto found = client.runs.find(begin);
   if (found == client.runs.end() && client.runs.size() < names_max) {
     found = client.runs.try_emplace(std::string{begin}).first;

@@ -87,6 +87,7 @@ class ClientLog {
   };
   struct Client {
     std::uint64_t number = 0;
+    std::string_view name;  // its key in clients_
     std::map<std::string, Numbers, std::less<>> runs;
     std::string run;  // the ID of the last request, without its sequence number
     std::uint64_t sequence = 0;
@@ -106,8 +107,6 @@ class ClientLog {
   std::unordered_map<std::string, LoneEnd> lone_ends_;
   std::string op_;
   std::map<std::string, Client, std::less<>> clients_;
-  std::string_view last_client_;  // the name of the client that `last_` points to
-  Client* last_ = nullptr;
   Micros set_back_ = 0;
 };
 

@@ -1,7 +1,6 @@
 #include "tools/logs/compare/client_join.h"
 
 #include <algorithm>
-#include <cstring>
 #include <filesystem>
 #include <optional>
 #include <ranges>
@@ -17,13 +16,6 @@ namespace {
 /// A server counts as running for this long before its logged start and after its logged end. The
 /// log is not exact: for example, a server accepts connections a moment before it logs its start.
 constexpr Micros life_slack_us = 100'000;
-
-/// Quickly tests whether a client may have written this log line. The result is true for every line
-/// of a client, and for a few other lines.
-bool names_a_client(std::string_view line) {
-  constexpr std::string_view name = "client=";
-  return ::memmem(line.data(), line.size(), name.data(), name.size()) != nullptr;
-}
 
 /// Returns the client's part of an operation ID: "c7" for "c7.12".
 std::string_view client_in_id(std::string_view id) {
@@ -87,7 +79,7 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
     if (line.starts_with('{')) {
       file.is_history = true;
       history_line(line, history_lines++);
-    } else if (!file.has_servers || names_a_client(line)) {
+    } else if (!file.has_servers || line.contains("client=")) {  // skips most lines of servers
       line = from_time(line);
       const auto at = time.read(line);
       const LineHead head = at ? head_of(fields_of(line)) : LineHead{};
@@ -124,13 +116,15 @@ void ClientJoin::client_line(Micros at, std::string_view name, Event event,
     named->second = static_cast<std::uint32_t>(clients_.size());
     clients_.emplace_back();
   }
-  if (const std::string door = event == Event::start ? text_in(fields, "server").substr(0, 4) : "";
-      door == "tcp " || door == "udp " || door == "rpc ") {
-    clients_[named->second].door = door.substr(0, 3);
-  }
-  if (event == Event::start || event == Event::connected) {
-    add_addresses(clients_[named->second].addresses,
-                  text_in(fields, event == Event::start ? "server" : "to"));
+  Client& client = clients_[named->second];
+  if (event == Event::start) {
+    const std::string server = text_in(fields, "server");
+    if (server.starts_with("tcp ") || server.starts_with("udp ") || server.starts_with("rpc ")) {
+      client.door = server.substr(0, 3);
+    }
+    add_addresses(client.addresses, server);
+  } else if (event == Event::connected) {
+    add_addresses(client.addresses, text_in(fields, "to"));
   } else if (event == Event::request || ends_an_operation(event)) {
     if (Operation* const operation = operation_of(text_in(fields, "op"), at, named->second)) {
       operation->answered |= event == Event::answer;
