@@ -1,5 +1,4 @@
-// Formats the comparison as text: one table for scripts, one for manual runs, and one for runs
-// under load.
+// Formats the comparison as text: one table for manual runs, and one for runs under load.
 #pragma once
 
 #include <cstdint>
@@ -17,23 +16,9 @@ enum class Details : std::uint8_t {
   in_report,  // only the HTML report has the details
 };
 
-/// The lines of a script against the phases that have played it.
-struct ScriptTable {
-  std::vector<std::string> folders;
-  /// The heading, the script's lines, and the verdicts. A row of one cell stands for folded lines.
-  std::vector<std::vector<std::string>> rows;
-  std::vector<std::string> notes;  // each reason once, behind the mark that its cells have
-};
-
-/// Returns a table for each script among `rows`. A second run of a phase begins another table.
-std::vector<ScriptTable> script_tables_of(const std::vector<Row>& rows);
-
 // All functions below return whole lines of at most `comparison_columns` columns.
 
-/// Cuts long keys and values, and marks each cut.
-std::string scripts_text(const std::vector<ScriptTable>& tables);
-
-/// Returns the other tables with their legends and advice, and the notes on all runs. A column of
+/// Returns the tables with their legends and advice, and the notes on all runs. A column of
 /// rates or costs is left out if no run has a value for it.
 std::string to_text(const std::vector<Row>& rows, Details details = Details::here);
 

@@ -150,6 +150,21 @@ std::string rate_text(const Speed& speed) {
                      speed.answered > 0 && speed.per_second < 10 ? 1 : 0);
 }
 
+std::string verdict_word(const Row& row) {
+  const Judgement& judgement = row.linearizable;
+  switch (judgement.verdict) {
+    case Verdict::yes:
+      return judgement.one_key_in == 1 ? "yes" : "yes 1/" + std::to_string(judgement.one_key_in);
+    case Verdict::no:
+      return "NO";
+    case Verdict::cannot_tell:
+      return "?";
+    case Verdict::nothing_to_judge:
+      break;
+  }
+  return "-";
+}
+
 std::string lesson_of(const Row& row) {
   const std::string answers = row.linearizable.verdict == Verdict::yes ? "Every answer was right"
                               : row.linearizable.verdict == Verdict::no

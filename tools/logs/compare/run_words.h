@@ -26,6 +26,9 @@ Advice advice_of(const Row& row);
 /// no disk, so they are expected to lose data then.
 bool forgot_as_expected(const Row& row);
 
+/// Returns the cell of the column `linear`, such as "yes" or "NO".
+std::string verdict_word(const Row& row);
+
 /// Summarizes a run in which Paxos acceptors failed at random.
 std::string lesson_of(const Row& row);
 
