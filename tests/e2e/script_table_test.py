@@ -146,3 +146,10 @@ def test_the_demo_has_the_table_of_its_experiment_at_the_terminal_and_in_the_rep
     assert rows_of(compared(box)) == table
     data = json.loads(re.search(r'id="data">(.*?)</script>', (box / "report.html").read_text(), re.S)[1])
     assert [script["rows"] for script in data["scripts"]] == [table]
+
+
+def test_without_the_clients_log_no_operation_is_shown_as_failed(box):
+    played(box, 1, [("PUT a 1", "ok"), ("GET a", "ok value=1")])
+    (box / "logs" / FOLDERS[1] / "client.log").unlink()
+    text = report_of(box)[0]
+    assert "failed" not in text and "no client logs were found" in text, text

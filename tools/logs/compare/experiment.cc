@@ -201,7 +201,11 @@ PlayedScript script_in(const Group& run) {
       })) {
     return script;  // the client's log of a load can be large
   }
-  lines.append_range(lines_of("/client.log"));
+  const std::vector<TimedLine> of_client = lines_of("/client.log");
+  if (of_client.empty()) {
+    return script;  // only the client logs the results, and other users can't read its log
+  }
+  lines.append_range(of_client);
   std::ranges::stable_sort(lines, {}, &TimedLine::at);
   Step request;
   Step end;
