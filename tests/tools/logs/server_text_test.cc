@@ -150,6 +150,18 @@ BOOST_AUTO_TEST_CASE(a_read_at_a_follower_shows_how_the_leader_was_confirmed) {
              "node 2  answer   GET k: NOT_FOUND\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_message_number_that_a_restarted_node_uses_again_confirms_no_read) {
+  const std::string text =
+      text_of(5, {"node=1 event=started", "node=1 event=leader term=1 votes=2 members=1,2,3",
+                  "node=1 event=request op=c.1 verb=get key=k",
+                  "node=1 event=send msg=1 to=3 name=heartbeat term=1 round=9",
+                  "node=1 event=receive msg=4 from=3 name=appended match=1 term=1 round=9",
+                  "node=1 event=answer op=c.1 verb=get result=not_found", "node=3 event=started",
+                  "node=1 event=receive msg=4 from=3 name=introduction"});
+  BOOST_TEST(text.contains("confirmed from 3"), text);
+  BOOST_TEST(text.find("confirmed from 3") == text.rfind("confirmed from 3"), text);
+}
+
 BOOST_AUTO_TEST_CASE(a_read_without_messages_says_why_it_needs_none) {
   const Fields read{"node=1 event=request op=c.1 verb=get key=k",
                     "node=1 event=answer op=c.1 verb=get result=not_found"};

@@ -30,7 +30,7 @@ void add_notes(const Scene& scene, SceneNotes& notes) {
     } else if (claim.cost > 0 &&
                (claim.name == "heartbeat" || claim.message == MessageKind::confirmed)) {
       const SceneRow row = row_of(claim, scene);
-      notes.heartbeats[{claim.from, claim.number}] =
+      notes.heartbeats[{claim.from, claim.number, claim.at}] =
           claim.fact == Fact::news ? row.facts + " is chosen" : row.remark;
     }
   }

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -17,8 +18,8 @@ struct SceneNotes {
   using NodeAndTime = std::pair<std::uint32_t, Micros>;
 
   std::vector<std::string> heading{};  // the phase, and the nodes' letters in steps.txt
-  /// The meaning of each heartbeat or reply that counts in a cost, by its sender and number.
-  std::map<std::pair<std::uint32_t, std::uint64_t>, std::string> heartbeats{};
+  /// The meaning of each heartbeat or reply that counts in a cost, by its sender, number and time.
+  std::map<std::tuple<std::uint32_t, std::uint64_t, Micros>, std::string> heartbeats{};
   std::map<NodeAndTime, std::string> reads{};  // Paxos and Raft: why the node could answer
   std::set<NodeAndTime> failures{};            // the failures of roles that a scene names
 };

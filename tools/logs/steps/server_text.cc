@@ -508,12 +508,18 @@ bool ServerText::describe_records(const Step& step,
 
 /// Servers log a heartbeat's reply only where it arrives.
 void ServerText::describe_heartbeat(const Step& step, const Message& message) {
-  const auto found = notes_.heartbeats.find({message.from, message.number});
+  // A restarted process numbers its messages anew, so only notes since its start count.
+  const auto& notes = notes_.heartbeats;
+  const auto found =
+      notes.lower_bound({message.from, message.number, nodes_[message.from].started_at});
+  if (found == notes.end() || found->first > std::tuple{message.from, message.number, step.at}) {
+    return;
+  }
   const bool asks = message.kind == MessageKind::heartbeat;
-  if (found != notes_.heartbeats.end() && asks && step.id == Event::send) {
+  if (asks && step.id == Event::send) {
     add_once(step, {step.node, "send", "heartbeat", {}, found->second},
              std::to_string(message.heartbeat), message.to);
-  } else if (found != notes_.heartbeats.end() && !asks && step.id == Event::receive) {
+  } else if (!asks && step.id == Event::receive) {
     add(step, "receive", fmt::format("confirmed from {}", message.from));
   }
 }
