@@ -206,9 +206,9 @@ void ClaimFinder::add_read() {
   } else {
     const Interval at_last{steps_.requests.back()->at, steps_.at_server.end};
     const auto has_sent = [&](MessageKind kind) {
-      return first_of(messages_, [&](const Message& each) {
-               return each.kind == kind && each.from == scene_.asked && at_last.has(each.sent_at());
-             }) != nullptr;
+      return std::ranges::any_of(messages_, [&](const Message& each) {
+        return each.kind == kind && each.from == scene_.asked && at_last.has(each.sent_at());
+      });
     };
     // A follower would have sent a `read_query`, so a node that answered without one is the leader.
     const bool leads = has_sent(MessageKind::heartbeat) ||

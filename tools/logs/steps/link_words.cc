@@ -23,15 +23,13 @@ std::string side_text(const NodeSet& nodes) {
 /// Returns the sides of a partition, if `links` are exactly the links between different sides, in
 /// both directions. Otherwise returns an empty list.
 std::vector<NodeSet> sides_of(const NodeLinks& links, const NodeSet& nodes) {
+  std::map<std::uint32_t, NodeSet> targets_of;
+  for (const auto& [from, to] : links) {
+    targets_of[from].insert(to);
+  }
   std::map<NodeSet, NodeSet> by_targets;
   for (const std::uint32_t from : nodes) {
-    NodeSet targets;
-    for (const std::uint32_t to : nodes) {
-      if (links.contains({from, to})) {
-        targets.insert(to);
-      }
-    }
-    by_targets[targets].insert(from);
+    by_targets[targets_of[from]].insert(from);
   }
   std::vector<NodeSet> sides;
   for (const auto& [targets, side] : by_targets) {
@@ -40,7 +38,7 @@ std::vector<NodeSet> sides_of(const NodeLinks& links, const NodeSet& nodes) {
     }
     sides.push_back(side);
   }
-  std::ranges::sort(sides, {}, [](const NodeSet& side) { return *side.begin(); });
+  std::ranges::sort(sides);
   return sides;
 }
 

@@ -26,22 +26,19 @@ bool can_join(const SceneRow& row, const SceneRow& other) {
 /// be part of any exchange.
 MessageKind exchange_of(MessageKind kind) {
   using enum MessageKind;
-  constexpr std::pair<MessageKind, MessageKind> replies[] = {{forward, forward_reply},
-                                                             {read_query, read_grant},
-                                                             {heartbeat, confirmed},
-                                                             {vote_request, vote_yes},
-                                                             {vote_request, vote_no},
-                                                             {prepare, promise},
-                                                             {accept, accepted},
-                                                             {pre_vote, pre_vote_granted},
-                                                             {pre_vote, pre_vote_refused},
-                                                             {request_vote, vote_granted},
-                                                             {request_vote, vote_refused},
-                                                             {append_entries, appended},
-                                                             {append_entries, append_refused}};
+  static const std::vector<MessageKind> exchanges[] = {
+      {forward, forward_reply},
+      {read_query, read_grant},
+      {heartbeat, confirmed},
+      {vote_request, vote_yes, vote_no},
+      {prepare, promise},
+      {accept, accepted},
+      {pre_vote, pre_vote_granted, pre_vote_refused},
+      {request_vote, vote_granted, vote_refused},
+      {append_entries, appended, append_refused}};
   const auto* const found = std::ranges::find_if(
-      replies, [kind](const auto& each) { return each.first == kind || each.second == kind; });
-  return found == std::end(replies) ? other : found->first;
+      exchanges, [kind](const auto& each) { return std::ranges::contains(each, kind); });
+  return found == std::end(exchanges) ? other : found->front();
 }
 
 /// Whether `earlier` may have caused `later`. Messages of different exchanges can overlap in any

@@ -222,7 +222,7 @@ void SceneReader::read_execution(const Step& step) {
     claim.text = known.title;
     claim.fate =
         (result.empty() ? known.is_conditional : result != "ok") ? Fate::conditional : Fate::untold;
-    report(Scene::Kind::notice, std::move(claim));
+    report(Scene::Kind::notice, claim);
   }
 }
 
@@ -282,13 +282,12 @@ void SceneReader::report_changes(const Step& step) {
   if (step.duty == Duty::leads && !log_.cluster().is_stopping() && !log_.facts().is_leaderless) {
     // Two nodes can win at nearly the same time, and the one with the lower ballot may log it last.
     // strverscmp() compares the numbers in a ballot by their values.
-    const std::string round{step.round};
     if (step.node != named_leader_ && leaders.contains(named_leader_) &&
-        ::strverscmp(round.c_str(), named_round_.c_str()) < 0) {
+        ::strverscmp(step.round.c_str(), named_round_.c_str()) < 0) {
       return;
     }
     named_leader_ = step.node;
-    named_round_ = round;
+    named_round_ = step.round;
     report(Scene::Kind::leader, claim_of(Fact::leads, step, Role::leader));
     scenes_.back().lead = step.node;
     scenes_.back().postscript =
@@ -309,13 +308,11 @@ void SceneReader::report_dropped(const Step& step) {
                          Role::replica);
   claim.count = static_cast<std::uint32_t>(number_in(step, "bytes"));
   claim.text = text_in(step.rest, "why");
-  report(Scene::Kind::notice, std::move(claim));
+  report(Scene::Kind::notice, claim);
 }
 
-void SceneReader::report(Scene::Kind kind, Claim claim) {
-  Scene scene{.kind = kind, .at = claim.at, .title = sentence_of(claim)};
-  scene.claims.push_back(std::move(claim));
-  add_scene(std::move(scene));
+void SceneReader::report(Scene::Kind kind, const Claim& claim) {
+  add_scene({.kind = kind, .at = claim.at, .title = sentence_of(claim), .claims = {claim}});
 }
 
 // --- operations ----------------------------------------------------------------------------------

@@ -98,7 +98,7 @@ class SceneReader {
   bool is_asked(std::uint32_t node) const;
   void report_changes(const Step& step);
   void report_dropped(const Step& step);
-  void report(Scene::Kind kind, Claim claim);
+  void report(Scene::Kind kind, const Claim& claim);
   Open* open(const Step& request);
   void close(const std::string& id, Micros at);
   void close_due(Micros now);

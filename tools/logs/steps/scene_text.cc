@@ -211,7 +211,7 @@ std::string terminal_text(const Scene& scene, std::size_t width) {
     return wrapped(time, scene.title + scene.postscript, time.size(), columns.end);
   }
   std::string text = title_lines(scene, location_text_of(scene), columns, width != 0);
-  const bool is_sent_again = std::ranges::count(scene.claims, Fact::resend, &Claim::fact) > 0;
+  const bool is_sent_again = std::ranges::contains(scene.claims, Fact::resend, &Claim::fact);
   for (const SceneRow& row : rows_of(scene)) {
     // Phases 3 to 5 hide the row of the client's request, unless the client resent it. The title
     // already names the node, and these phases teach what happens after the request.
@@ -233,7 +233,7 @@ std::string StepsText::letter_of(std::uint32_t node) const {
 /// leader is called just "leader" as long as it leads.
 std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
   if (nodes.contains(0) || phase_ <= 2) {
-    return nodes.contains(0) ? "client" : "server";
+    return numbers_of(nodes, phase_);
   }
   const bool leads = role == Role::leader || role == Role::coordinator;
   std::string text{!is_leaderless_          ? name_of(role)
@@ -309,8 +309,8 @@ std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) cons
                      row.name + (row.attempt == 0 ? "" : fmt::format(" (try {})", row.attempt)),
                      with_roles(row.remark, scene)});
   }
-  for (std::size_t at = rows.size();
-       at-- > 0;) {  // backwards, so that earlier lines keep their place
+  // Go backwards, so that earlier lines keep their place.
+  for (std::size_t at = rows.size(); at-- > 0;) {
     const Claim& decision = rows[at].claims.front();
     const auto replies =
         std::ranges::find_if(rows, [&](const SceneRow& row) { return has_quorum(row, decision); });

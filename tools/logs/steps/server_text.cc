@@ -29,10 +29,15 @@ constexpr Micros behind_min = 250'000;
 /// A record that its node has not confirmed within this time is forgotten.
 constexpr Micros record_timeout = 60'000'000;
 
-/// Returns ": " and the reason that the line gives, or nothing if it gives none.
-std::string reason_suffix(const Step& step) {
-  const std::string why = escaped(text_in(step.rest, "why"));
-  return why.empty() ? "" : ": " + why;
+/// Returns `words` and the value of the line's field `name`, or nothing if the line has no value.
+std::string suffix(const Step& step, const char* words, std::string_view name) {
+  const std::string value = escaped(text_in(step.rest, name));
+  return value.empty() ? "" : words + value;
+}
+
+std::string position_suffix(const Step& step, std::uint64_t index) {
+  return step.phase == 3 ? ", in transaction " + escaped(step.round)
+                         : fmt::format(", {} {}", step.phase == 4 ? "in slot" : "at index", index);
 }
 
 class ServerText {
@@ -96,7 +101,6 @@ class ServerText {
   void add_once(const Step& step, Line line, std::string_view about, std::uint32_t to = 0);
   void print_until(Micros until);
   std::string title(const Step& step) const;
-  std::string position_suffix(const Step& step, std::uint64_t index) const;
   void describe_changes(const Step& step);
   void describe_log(const Step& step);
   void describe_election(const Step& step, bool has_led);
@@ -207,11 +211,6 @@ std::string ServerText::title(const Step& step) const {
          : call != calls_.end() && !call->second.asked.empty() ? call->second.asked
          : has_key ? "a request for " + as_typed(text_in(step.rest, "key"))
                    : "a request";
-}
-
-std::string ServerText::position_suffix(const Step& step, std::uint64_t index) const {
-  return step.phase == 3 ? ", in transaction " + escaped(step.round)
-                         : fmt::format(", {} {}", step.phase == 4 ? "in slot" : "at index", index);
 }
 
 void ServerText::describe(const Step& step) {
@@ -357,7 +356,7 @@ void ServerText::describe_request(const Step& step) {
     const bool repeats = std::exchange(calls_[step.op].has_arrived, !step.op.starts_with('.'));
     add(step, "request",
         title(step) + (repeats ? ", repeated with the same ID" : "") +
-            (text("from").empty() ? "" : ", from " + text("from")) +
+            suffix(step, ", from ", "from") +
             (text("transport").empty() ? "" : " over " + in_capitals(text("transport"))));
   } else if (step.duty == Duty::answer && !calls_[step.op].asked.empty()) {
     describe_answer(step);
@@ -373,7 +372,7 @@ void ServerText::describe_request(const Step& step) {
   } else if (step.id == Event::malformed || text("malformed") == "yes") {
     add(step, "refuse",
         "a malformed packet" + (text("bytes").empty() ? "" : " of " + text("bytes") + " bytes") +
-            (text("from").empty() ? "" : ", from " + text("from")) + reason_suffix(step));
+            suffix(step, ", from ", "from") + suffix(step, ": ", "why"));
   } else if (step.id == Event::forwarded || step.id == Event::read_query) {
     add_once(
         step,
@@ -412,7 +411,7 @@ void ServerText::describe_answer(const Step& step) {
   add(step, "answer",
       fmt::format("{}: {}", title(step), result) +
           (took ? fmt::format(", after {:.2f} ms", static_cast<double>(*took) * 1e-3) : "") +
-          reason_suffix(step));
+          suffix(step, ": ", "why"));
 }
 
 void ServerText::describe_write(const Step& step) {

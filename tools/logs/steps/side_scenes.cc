@@ -13,10 +13,6 @@ namespace {
 constexpr std::size_t terms_max = 64;
 constexpr const char* catch_up_title = "a replica catches up";
 
-bool has_fact(const Scene& scene, Fact fact) {
-  return std::ranges::find(scene.claims, fact, &Claim::fact) != scene.claims.end();
-}
-
 /// Whether this kind of claim is so frequent that a scene may show only some of them. All other
 /// claims are rare, and always shown.
 bool is_routine(const Claim& claim) {
@@ -24,7 +20,10 @@ bool is_routine(const Claim& claim) {
 }
 
 std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
-  if (has_fact(scene, Fact::commits_at_last) || has_fact(scene, Fact::aborts_at_last)) {
+  const auto has = [&](Fact fact) {
+    return std::ranges::contains(scene.claims, fact, &Claim::fact);
+  };
+  if (has(Fact::commits_at_last) || has(Fact::aborts_at_last)) {
     return "a blocked transaction ends";
   }
   const bool elects = std::ranges::any_of(scene.claims, [](const Claim& each) {
@@ -32,13 +31,12 @@ std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
            each.message == MessageKind::prepare || each.message == MessageKind::pre_vote ||
            each.message == MessageKind::request_vote;
   });
-  return has_fact(scene, Fact::blocked)      ? "a transaction is blocked"
-         : elects                            ? "an election"
-         : has_fact(scene, Fact::steps_down) ? "a leader steps down"
-         : topic == StepTopic::members       ? "the replicas agree on who is a member"
-         : topic == StepTopic::catch_up || has_fact(scene, Fact::truncates)
-             ? catch_up_title
-             : "between the replicas";
+  return has(Fact::blocked)            ? "a transaction is blocked"
+         : elects                      ? "an election"
+         : has(Fact::steps_down)       ? "a leader steps down"
+         : topic == StepTopic::members ? "the replicas agree on who is a member"
+         : topic == StepTopic::catch_up || has(Fact::truncates) ? catch_up_title
+                                                                : "between the replicas";
 }
 
 }  // namespace

@@ -14,7 +14,6 @@
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
 #include "tools/logs/model/intervals.h"
-#include "tools/logs/steps/link_words.h"
 #include "tools/logs/steps/operation_scene.h"
 #include "tools/logs/steps/step_words.h"
 
@@ -278,9 +277,9 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     lines_tried += run.between(around(each.operation)).size();
     UsualOperation found{.scene = scene_of(each.operation, run)};
     found.fault = fault_text(found.scene, when, run);
-    for (const Claim& claim : found.scene.claims) {
-      found.forwarding += is_forwarding(claim) ? claim.cost : 0;
-    }
+    found.forwarding = sum_of(found.scene.claims, [](const Claim& claim) {
+      return is_forwarding(claim) ? claim.cost : 0;
+    });
     const NodeSet applied = follow_steps(steps_of(each.operation, run), found);
     found.score = candidate_score(found, run.timeline().members_at(when.end, 0), applied);
     if (found.scene.has_cost && found.scene.title.starts_with("PUT ") &&
