@@ -16,6 +16,7 @@
 #include "common/os/clock.h"
 #include "common/os/process/standard_output.h"
 #include "common/wire/log_events.h"
+#include "common/wire/logfmt_reader.h"
 
 namespace kv::host {
 namespace {
@@ -27,15 +28,8 @@ using FieldsByName = std::map<std::string_view, std::string_view>;
 /// The values stay as the log has them: in quotes and with escapes, if they need them.
 FieldsByName fields_by_name(std::string_view line) {
   FieldsByName fields;
-  for (std::size_t equals = 0; (equals = line.find('=')) != line.npos;) {
-    const std::size_t begin = line.rfind(' ', equals) + 1;  // npos + 1 is 0
-    std::size_t end = equals + 1;
-    for (bool is_quoted = false; end < line.size() && (is_quoted || line[end] != ' '); ++end) {
-      is_quoted = is_quoted != (line[end] == '"');
-      end += line[end] == '\\' ? 1U : 0U;
-    }
-    fields.emplace(line.substr(begin, equals - begin), line.substr(equals + 1, end - equals - 1));
-    line.remove_prefix(std::min(end, line.size()));
+  for (wire::Field field; wire::next_field(line, field);) {
+    fields.emplace(field.name, field.value);
   }
   return fields;
 }

@@ -12,8 +12,15 @@
 #include <vector>
 
 #include "common/core/result.h"
+#include "common/wire/logfmt_reader.h"
 
 namespace kv::logs {
+
+using wire::Field;
+using wire::find_field;
+using wire::next_field;
+using wire::text_in;
+using wire::unquoted;
 
 /// Lines longer than this are skipped, and counted in FileTally::overlong. The limit fits the
 /// longest line of a history: two values of 1 MiB, where JSON may need six bytes to escape one
@@ -63,19 +70,6 @@ class TimeReader {
 /// Returns the part of a log line after its timestamp and level.
 std::string_view fields_of(std::string_view line);
 
-/// Returns the value of `name` in `fields` exactly as written, with quotes and escapes, or nothing
-/// if the field is absent. Text inside the quoted values of other fields never matches.
-std::optional<std::string_view> find_field(std::string_view fields, std::string_view name);
-
-/// One `name=value` pair of a log line.
-struct Field {
-  std::string_view name;
-  std::string_view value;  // as in the log, with its quotes and escapes
-};
-
-/// Decodes a value that append_logfmt_value() wrote.
-std::string unquoted(std::string_view value);
-
 std::optional<std::uint64_t> number_of(std::string_view value);
 /// Parses the number of a node or a phase. Returns 0 if `value` is not a number.
 inline std::uint32_t small_number_of(std::string_view value) {
@@ -89,9 +83,6 @@ inline std::string_view take_item(std::string_view& list, char separator) {
   return item;
 }
 
-/// Returns the decoded value of `name` in `fields`, or an empty string if the field is absent.
-std::string text_in(std::string_view fields, std::string_view name);
-
 /// Returns the value of `name` in `fields`, or 0 if the field is absent or is not a number.
 std::uint64_t number_in(std::string_view fields, std::string_view name);
 
@@ -100,40 +91,5 @@ std::uint64_t number_in(std::string_view fields, std::string_view name);
 std::string_view json_behind(std::string_view line, std::string_view name);
 /// Returns the value of `name` in a JSON line. The value must be a string without escapes.
 std::string_view json_text_in(std::string_view line, std::string_view name);
-
-/// Removes the next field from the front of `fields`. Returns false if no field is left. Names and
-/// values are short, so this loop is faster than a call to memchr().
-inline bool next_field(std::string_view& fields, Field& field) {
-  const char* at = fields.data();
-  const char* const end = at + fields.size();
-  while (at != end && *at == ' ') {
-    ++at;
-  }
-  const char* const name = at;
-  while (at != end && *at != '=') {
-    ++at;
-  }
-  if (at == end) {
-    fields = {};
-    return false;
-  }
-  const char* const value = at + 1;
-  field.name = {name, static_cast<std::size_t>(at - name)};
-  at = value;
-  if (at != end && *at == '"') {
-    ++at;
-    while (at != end && *at != '"') {
-      at += *at == '\\' && at + 1 != end ? 2 : 1;
-    }
-    at += at != end ? 1 : 0;
-  } else {
-    while (at != end && *at != ' ') {
-      ++at;
-    }
-  }
-  field.value = {value, static_cast<std::size_t>(at - value)};
-  fields = {at, static_cast<std::size_t>(end - at)};
-  return true;
-}
 
 }  // namespace kv::logs
