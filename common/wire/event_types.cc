@@ -50,4 +50,30 @@ const EventType* declared_event(Author author, std::uint32_t phase, Event event)
   return nullptr;
 }
 
+Reason reason_named(std::string_view value) {
+  using enum Reason;
+  static const std::unordered_map<std::string_view, Reason> reasons{
+      {words::busy, busy},
+      {words::refused, refused},
+      {words::diverged, diverged},
+      {words::withdrawn, withdrawn},
+      {words::no_room, no_room},
+      {words::old_term, old_term},
+      {words::old_log, old_log},
+      {words::has_voted, has_voted},
+      {words::has_leader, has_leader},
+      {words::mismatch, mismatch},
+      {words::later_term, higher_round},
+      {words::another_leads, higher_round},
+      {words::no_majority, no_majority},
+      {words::no_majority_answers, no_majority},
+      {words::no_majority_promises, no_majority},
+      {words::own_disk_hangs, own_disk_hangs},
+      {words::no_member, no_member},
+      {words::no_member_any_more, no_member},
+  };
+  const auto found = reasons.find(value);
+  return found == reasons.end() ? unknown : found->second;
+}
+
 }  // namespace kv::wire

@@ -98,6 +98,31 @@ Event event_named(std::string_view name);
 /// lines of servers.
 const EventType* declared_event(Author author, std::uint32_t phase, Event event);
 
+/// Why a replica refuses a request, or a leader gives up.
+enum class Reason : std::uint8_t {
+  unknown,
+  // Why a participant of two-phase commit votes no:
+  busy,
+  refused,
+  diverged,
+  withdrawn,
+  no_room,
+  // Why a Raft replica refuses a vote or new entries:
+  old_term,
+  old_log,
+  has_voted,
+  has_leader,
+  mismatch,
+  // Why a leader steps down, or a Paxos acceptor refuses:
+  higher_round,
+  no_majority,
+  own_disk_hangs,
+  no_member,
+};
+
+/// Returns the meaning of one of the `words` in the field `why` or `says`.
+Reason reason_named(std::string_view value);
+
 /// Whether this event of a server can change the list of members.
 constexpr bool lists_members(Event event) {
   return event == Event::members || event == Event::membership || event == Event::leader;

@@ -11,5 +11,6 @@ using wire::Event;
 using wire::EventKind;
 using wire::EventType;
 using wire::OtherEnd;
+using wire::Reason;
 
 }  // namespace kv::logs

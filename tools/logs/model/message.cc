@@ -4,7 +4,6 @@
 #include <map>
 #include <tuple>
 
-#include "common/wire/log_events.h"
 #include "phase3_2pc/catalogue/labels.h"
 #include "phase4_paxos/catalogue/labels.h"
 #include "phase5_raft/catalogue/labels.h"
@@ -142,32 +141,6 @@ void refine_kind(Message& message) {
 
 }  // namespace
 
-Reason reason_named(std::string_view value) {
-  using enum Reason;
-  static const std::map<std::string_view, Reason> reasons{
-      {wire::words::busy, busy},
-      {wire::words::refused, refused},
-      {wire::words::diverged, diverged},
-      {wire::words::withdrawn, withdrawn},
-      {wire::words::no_room, no_room},
-      {wire::words::old_term, old_term},
-      {wire::words::old_log, old_log},
-      {wire::words::has_voted, has_voted},
-      {wire::words::has_leader, has_leader},
-      {wire::words::mismatch, mismatch},
-      {wire::words::later_term, higher_round},
-      {wire::words::another_leads, higher_round},
-      {wire::words::no_majority, no_majority},
-      {wire::words::no_majority_answers, no_majority},
-      {wire::words::no_majority_promises, no_majority},
-      {wire::words::own_disk_hangs, own_disk_hangs},
-      {wire::words::no_member, no_member},
-      {wire::words::no_member_any_more, no_member},
-  };
-  const auto found = reasons.find(value);
-  return found == reasons.end() ? unknown : found->second;
-}
-
 bool IndexSet::has(std::uint64_t index) const {
   bool is_in_range = ranges.empty();
   for (std::string_view rest = ranges; !is_in_range && !rest.empty();) {
@@ -208,7 +181,7 @@ std::optional<Message> Message::item_about(std::string_view transaction) const {
       item.sender = is_coordinator ? Role::coordinator : Role::participant;
     } else if (!word.empty()) {
       item.kind = word == "yes" ? MessageKind::vote_yes : MessageKind::vote_no;
-      item.reason = reason_named(word);
+      item.reason = wire::reason_named(word);
     }
     return item;
   }

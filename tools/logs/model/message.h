@@ -70,30 +70,6 @@ enum class StepTopic : std::uint8_t {
   idle,       // heartbeats and similar messages, which matter only if an operation waits for them
 };
 
-/// Why a replica refuses a request, or a leader gives up.
-enum class Reason : std::uint8_t {
-  unknown,
-  // Why a participant of two-phase commit votes no:
-  busy,
-  refused,
-  diverged,
-  withdrawn,
-  no_room,
-  // Why a Raft replica refuses a vote or new entries:
-  old_term,
-  old_log,
-  has_voted,
-  has_leader,
-  mismatch,
-  // Why a leader steps down, or a Paxos acceptor refuses:
-  higher_round,
-  no_majority,
-  own_disk_hangs,
-  no_member,
-};
-/// Parses the value of the field `why` or `says`.
-Reason reason_named(std::string_view value);
-
 /// The slots or log indexes that a line names.
 struct IndexSet {
   std::uint64_t first = 0;

@@ -164,7 +164,7 @@ void RunLog::on_refusal(const Step& step, MessageKind kind) {
     refusals_.clear();
   }
   const std::string term{field_of(step, kind == MessageKind::append_refused ? "term" : "own_term")};
-  const Reason reason = reason_named(field_of(step, "why"));
+  const Reason reason = wire::reason_named(field_of(step, "why"));
   const Refusal refusal{kind, step.node, node_at(OtherEnd::candidate, step.rest), term,
                         number_in(step, "previous")};
   Reason& known = refusals_.try_emplace(refusal, reason).first->second;

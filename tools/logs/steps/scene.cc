@@ -128,7 +128,7 @@ Claim claim_of_election(const Step& step) {
     claim.first = number_in(step, "first");
     claim.last = number_in(step, "last");
   } else {
-    claim.reason = reason_named(text_in(step.rest, "why"));
+    claim.reason = wire::reason_named(text_in(step.rest, "why"));
   }
   return claim;
 }
