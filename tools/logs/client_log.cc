@@ -141,7 +141,7 @@ ClientLog::Heard ClientLog::end(Micros at, std::uint64_t line, std::string_view 
 std::optional<std::string> ClientLog::run_with_gap() const {
   for (const auto& [name, client] : clients_) {
     for (const auto& [run, numbers] : client.runs) {
-      if (numbers.last > numbers.count + numbers.passed_over) {
+      if (numbers.last > numbers.count) {
         return run;
       }
     }
@@ -163,7 +163,7 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
 
 void ClientLog::pass_over(std::string_view client, std::string_view op) {
   if (Numbers* const numbers = numbers_of(client_of(client), op)) {
-    ++numbers->passed_over;
+    ++numbers->count;
   }
 }
 

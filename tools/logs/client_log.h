@@ -83,7 +83,6 @@ class ClientLog {
   struct Numbers {
     std::uint64_t last = 0;
     std::uint64_t count = 0;
-    std::uint64_t passed_over = 0;
   };
   struct Client {
     std::uint64_t number = 0;

@@ -29,28 +29,12 @@ constexpr int exit_nothing = 1;
 /// logs::Group::judged_max operations.
 constexpr std::size_t readers_max = 4;
 
-/// Reads one run's files, and checks whether the run is linearizable. For each file that can't be
-/// read, the run gets a note.
-void read_one(logs::Group& run) {
-  for (const std::string& file : run.files().readable) {
-    if (const Result<> read = run.read(file); !read) {
-      run.miss({file, read.error().message});
-    } else if (run.odd_line() && logs::has_history_name(file)) {
-      run.miss({file, *run.odd_line()});
-    }
-  }
-  for (const logs::MissedFile& file : run.files().missed) {
-    run.miss(file);
-  }
-  run.finish();
-}
-
 /// Reads the runs on several threads. Each run is read by a single thread.
 void read_all(std::vector<logs::Group>& runs) {
   std::atomic<std::size_t> next = 0;
   const auto work = [&runs, &next] {
     for (std::size_t mine = next++; mine < runs.size(); mine = next++) {
-      read_one(runs[mine]);
+      runs[mine].read_and_judge();
     }
   };
   const std::size_t cores = host::usable_processors();

@@ -58,8 +58,6 @@ class Group {
   std::optional<std::string> odd_line() const {
     return file_.is_log ? std::nullopt : file_.first_odd;
   }
-  /// Records that a file of this run can't be read.
-  void miss(const MissedFile& file) { missed_.emplace_back(file.why, has_history_name(file.path)); }
 
   /// Completes the statistics without judging the operations. Call this after the last file.
   void end_reading();
@@ -67,6 +65,8 @@ class Group {
   Result<> read_files();
   /// Calls end_reading(), judges the operations, and frees them. Call this after the last file.
   void finish(const checker::CheckLimits& limits = {});
+  /// Reads all of files(), and calls finish(). The run gets a note for each unreadable file.
+  void read_and_judge();
 
   const std::string& name() const { return share_.name; }
   const std::string& folder() const { return share_.folder; }

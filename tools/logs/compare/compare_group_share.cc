@@ -26,6 +26,20 @@ Result<> Group::read_files() {
   return {};
 }
 
+void Group::read_and_judge() {
+  for (const std::string& file : files().readable) {
+    if (const Result<> done = read(file); !done) {
+      missed_.emplace_back(done.error().message, has_history_name(file));
+    } else if (odd_line() && has_history_name(file)) {
+      missed_.emplace_back(*odd_line(), true);
+    }
+  }
+  for (const MissedFile& file : files().missed) {
+    missed_.emplace_back(file.why, has_history_name(file.path));
+  }
+  finish();
+}
+
 std::uint32_t Group::store_of(std::string_view op) const {
   const auto found = share_.stores.find(hash_of(op));
   return found != share_.stores.end() ? found->second : file_.is_borrowed ? RunShare::elsewhere : 0;
