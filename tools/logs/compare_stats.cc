@@ -170,27 +170,26 @@ std::vector<Interval> Standstills::each_within(const std::vector<Interval>& span
 std::vector<Interval> Standstills::failures_within(const std::vector<Interval>& spans,
                                                    Micros least) const {
   std::vector<Interval> failures = each_within(spans, least);
-  for (const Interval& span : spans) {
-    for (const Interval& asked : asked_within(span)) {
-      if (good_.first_from(asked.begin) > asked.end) {
-        failures.push_back({asked.begin, asked.end + open_.precision()});
-      }
+  for (const Interval& asked : asked_within(spans)) {
+    if (good_.first_from(asked.begin) > asked.end) {
+      failures.push_back({asked.begin, asked.end + open_.precision()});
     }
   }
   return united(std::move(failures));
 }
 
-std::vector<Interval> Standstills::asked_within(const Interval& span) const {
+std::vector<Interval> Standstills::asked_within(const std::vector<Interval>& spans) const {
   std::vector<Interval> asked;
-  bool still_waits = false;  // a client still waits for an operation that never ended
-  for (Micros at = open_.first_from(span.begin); at <= span.end;
-       at = open_.first_from(at + open_.precision())) {
-    const bool continues = !asked.empty() && (at - asked.back().end < outage_min || still_waits);
-    if (!continues) {
-      asked.push_back({at, at});
+  for (const Interval& span : spans) {
+    const Micros first = open_.first_from(span.begin);
+    bool still_waits = false;  // a client still waits for an operation that never ended
+    for (Micros at = first; at <= span.end; at = open_.first_from(at + open_.precision())) {
+      if (at == first || (at - asked.back().end >= outage_min && !still_waits)) {
+        asked.push_back({at, at});
+      }
+      asked.back().end = at;
+      still_waits = never_ended_.first_from(at) <= at || (still_waits && good_.first_from(at) > at);
     }
-    asked.back().end = at;
-    still_waits = never_ended_.first_from(at) <= at || (still_waits && good_.first_from(at) > at);
   }
   return asked;
 }

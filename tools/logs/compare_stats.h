@@ -118,8 +118,8 @@ class Standstills {
   /// Returns the standstills that each_within() finds, and also the times of isolated failed
   /// requests, however quickly they failed.
   std::vector<Interval> failures_within(const std::vector<Interval>& spans, Micros least) const;
-  /// Returns the times in `span` in which clients waited, or paused for less than `outage_min`.
-  std::vector<Interval> asked_within(const Interval& span) const;
+  /// Returns the times in `spans` in which clients waited, or paused for less than `outage_min`.
+  std::vector<Interval> asked_within(const std::vector<Interval>& spans) const;
 
  private:
   template <typename Take>

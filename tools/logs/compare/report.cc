@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <iterator>
 #include <ranges>
 
 #include <boost/algorithm/string/replace.hpp>
@@ -140,11 +139,7 @@ void add_availability(json::object& object, const Group& group, bool is_by_hand)
   const Interval span = group.load_span();
   const std::vector<Interval> unseen = group.unseen_times();
   const auto asked = [&](const Standstills& requests) {
-    std::vector<Interval> times;
-    for (const Interval& busy : operations.spans()) {
-      std::ranges::copy(requests.asked_within(busy), std::back_inserter(times));
-    }
-    return json_of(without(united(std::move(times)), unseen), span);
+    return json_of(without(united(requests.asked_within(operations.spans())), unseen), span);
   };
   object["reads_asked"] = asked(operations.reads());
   object["writes_asked"] = asked(operations.writes());
@@ -225,11 +220,9 @@ json::value proof_bars_json(const ReportedRun& run) {
     return nullptr;
   }
   const Interval span = run.group->load_span();
-  const auto since_start = [&](checker::HistoryTime time) {
-    return time.time_since_epoch() + std::chrono::microseconds{judgement.clock_offset - span.begin};
-  };
-  const auto in_ms = [&](checker::HistoryTime time) {
-    return std::chrono::duration<double, std::milli>{since_start(time)}.count();
+  const std::chrono::microseconds zero{span.begin - judgement.clock_offset};
+  const auto in_ms = [zero](checker::HistoryTime time) {
+    return std::chrono::duration<double, std::milli>{time.time_since_epoch() - zero}.count();
   };
   json::array operations;
   for (const checker::Operation& each : proof) {
