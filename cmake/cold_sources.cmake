@@ -10,7 +10,7 @@ set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_clie
   common/os/flags common/os/process/ common/os/request_display
   common/os/sockets/announced_address common/os/sockets/certificate_
   common/os/sockets/credentials common/os/sockets/tls.cc
-  common/os/disk/directory_owner common/os/disk/file_system_errors common/os/disk/secret_file
+  common/os/disk/directory_owner common/os/disk/file_system_errors common/os/disk/private_file common/os/disk/secret_file
   common/dialects/client_commands common/dialects/command_docs common/dialects/config_commands
   common/dialects/info_commands common/dialects/object_commands common/dialects/sentinel_commands
   common/dialects/events/sentinels common/sim/scenario/scenario_

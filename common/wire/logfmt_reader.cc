@@ -1,8 +1,31 @@
 #include "common/wire/logfmt_reader.h"
 
 #include <charconv>
+#include <cstring>
+#include <ctime>
 
 namespace kv::wire {
+
+std::optional<std::int64_t> TimeReader::read(std::string_view line) {
+  constexpr std::size_t second_bytes = 19;  // without the fraction
+  constexpr std::size_t fraction_bytes = 6;
+  if (line.size() < timestamp_bytes || line[second_bytes] != '.' ||
+      line[timestamp_bytes - 1] != 'Z') {
+    return std::nullopt;
+  }
+  if (second_ < 0 || std::memcmp(line.data(), second_text_, second_bytes) != 0) {
+    std::tm time{};
+    std::memcpy(second_text_, line.data(), second_bytes);
+    const char* const end = ::strptime(second_text_, "%Y-%m-%dT%H:%M:%S", &time);
+    second_ = end == second_text_ + second_bytes ? ::timegm(&time) : -1;
+    if (second_ < 0) {
+      return std::nullopt;
+    }
+  }
+  const auto fraction = number_of(line.substr(second_bytes + 1, fraction_bytes));
+  return fraction ? std::optional{second_ * 1'000'000 + static_cast<std::int64_t>(*fraction)}
+                  : std::nullopt;
+}
 
 std::optional<std::string_view> find_field(std::string_view fields, std::string_view name) {
   for (Field field; next_field(fields, field);) {
@@ -39,6 +62,13 @@ std::string unquoted(std::string_view value) {
 
 std::string text_in(std::string_view fields, std::string_view name) {
   return unquoted(find_field(fields, name).value_or(""));
+}
+
+std::optional<std::uint64_t> number_of(std::string_view value) {
+  std::uint64_t number = 0;
+  const auto [end, failure] = std::from_chars(value.data(), value.data() + value.size(), number);
+  return failure == std::errc{} && end == value.data() + value.size() ? std::optional{number}
+                                                                      : std::nullopt;
 }
 
 }  // namespace kv::wire

@@ -1,12 +1,27 @@
-// Reads the fields that logfmt.h writes. It takes any bytes, also those of a truncated line.
+// Reads a log line's time, and the fields that logfmt.h writes. It takes any bytes, also those of a
+// truncated line.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace kv::wire {
+
+inline constexpr std::size_t timestamp_bytes = 27;  // 2026-11-20T12:00:00.123456Z
+
+/// Converts the timestamp in the first 27 bytes of a line to microseconds since 1970. The reader
+/// caches the last second that it parsed, because the next line usually has the same second.
+class TimeReader {
+ public:
+  std::optional<std::int64_t> read(std::string_view line);
+
+ private:
+  char second_text_[20] = {};
+  std::int64_t second_ = -1;
+};
 
 /// One `name=value` pair of a log line.
 struct Field {
@@ -58,5 +73,8 @@ std::string unquoted(std::string_view value);
 
 /// Returns the decoded value of `name` in `fields`, or an empty string if the field is absent.
 std::string text_in(std::string_view fields, std::string_view name);
+
+/// Returns nothing unless the value consists of digits.
+std::optional<std::uint64_t> number_of(std::string_view value);
 
 }  // namespace kv::wire

@@ -12,11 +12,11 @@
 #include <utility>
 
 #include "common/os/clock.h"
+#include "common/os/disk/private_file.h"
 #include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/run_advice.h"
 #include "tools/logs/files/log_files.h"
-#include "tools/logs/files/private_file.h"
 #include "tools/logs/steps/server_text.h"
 
 namespace kv::cluster {
@@ -210,7 +210,7 @@ void Narrator::warn(std::string sentence) {
 }
 
 void Narrator::open(Output& output) {
-  if (Result<host::Descriptor> file = logs::open_private_file(output.path)) {
+  if (Result<host::Descriptor> file = host::open_private_file(output.path)) {
     output.file = std::move(*file);
   } else {
     warn(file.error().message);
@@ -247,7 +247,7 @@ Result<> leave_server_text(const Plan& plan) {
   }
   std::string text;
   make_server_text(*lines, [&text](const std::string& line) { text += line; });
-  Result<> written = logs::write_private_file(path, text);
+  Result<> written = host::write_private_file(path, text);
   if (written) {
     print_if_writable(
         host::fitted_for(STDOUT_FILENO, "What its servers did is in " + path + ".\n"));

@@ -9,6 +9,7 @@
 
 #include "common/core/text/shell_word.h"
 #include "common/core/transformed.h"
+#include "common/os/disk/private_file.h"
 #include "common/os/flags.h"
 #include "common/os/process/limits/processors.h"
 #include "common/os/process/standard_output.h"
@@ -16,7 +17,6 @@
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/files/log_files.h"
-#include "tools/logs/files/private_file.h"
 #include "tools/logs/steps/usual_operations.h"
 
 namespace kv::tools {
@@ -136,7 +136,7 @@ Result<> write_page(const std::string& path, std::vector<logs::ReportedRun> runs
     run.close_ups.insert(run.close_ups.begin(), unusual->begin(), unusual->end());
     run.around_proof = std::move(*around_proof);
   }
-  return logs::write_private_file(path, report_html(runs, extras));
+  return host::write_private_file(path, report_html(runs, extras));
 }
 
 Error no_operations_in(const std::vector<std::string>& folders,

@@ -5,9 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
-#include <ctime>
 #include <utility>
 #include <vector>
 
@@ -17,10 +15,11 @@
 namespace kv::logs {
 namespace {
 
+using wire::timestamp_bytes;
+
 constexpr std::size_t read_chunk_bytes = std::size_t{1024} * 1024;
 /// The most bytes that may come before a line's timestamp, such as the file name that grep adds.
 constexpr std::size_t prefix_bytes_max = 256;
-constexpr std::size_t timestamp_bytes = 27;  // 2026-11-20T12:00:00.123456Z
 
 /// Recognizes gzip, zstd, xz and bzip2 by their first bytes.
 bool is_compressed(std::string_view chunk) {
@@ -174,38 +173,10 @@ std::size_t next_line_in(std::string_view line) {
   return quoted ? 0 : begin;
 }
 
-std::optional<std::int64_t> TimeReader::read(std::string_view line) {
-  constexpr std::size_t second_bytes = 19;  // without the fraction
-  constexpr std::size_t fraction_bytes = 6;
-  if (line.size() < timestamp_bytes || line[second_bytes] != '.' ||
-      line[timestamp_bytes - 1] != 'Z') {
-    return std::nullopt;
-  }
-  if (second_ < 0 || std::memcmp(line.data(), second_text_, second_bytes) != 0) {
-    std::tm time{};
-    std::memcpy(second_text_, line.data(), second_bytes);
-    const char* const end = ::strptime(second_text_, "%Y-%m-%dT%H:%M:%S", &time);
-    second_ = end == second_text_ + second_bytes ? ::timegm(&time) : -1;
-    if (second_ < 0) {
-      return std::nullopt;
-    }
-  }
-  const auto fraction = number_of(line.substr(second_bytes + 1, fraction_bytes));
-  return fraction ? std::optional{second_ * 1'000'000 + static_cast<std::int64_t>(*fraction)}
-                  : std::nullopt;
-}
-
 std::string_view fields_of(std::string_view line) {
   take_item(line, ' ');
   take_item(line, ' ');
   return line;
-}
-
-std::optional<std::uint64_t> number_of(std::string_view value) {
-  std::uint64_t number = 0;
-  const auto [end, failure] = std::from_chars(value.data(), value.data() + value.size(), number);
-  return failure == std::errc{} && end == value.data() + value.size() ? std::optional{number}
-                                                                      : std::nullopt;
 }
 
 std::uint64_t number_in(std::string_view fields, std::string_view name) {

@@ -19,7 +19,9 @@ namespace kv::logs {
 using wire::Field;
 using wire::find_field;
 using wire::next_field;
+using wire::number_of;
 using wire::text_in;
+using wire::TimeReader;
 using wire::unquoted;
 
 /// Lines longer than this are skipped, and counted in FileTally::overlong. The limit fits the
@@ -56,21 +58,9 @@ std::string_view from_time(std::string_view line);
 /// there is none. A log line inside a quoted value is ignored.
 std::size_t next_line_in(std::string_view line);
 
-/// Converts the timestamp in the first 27 bytes of a line to microseconds since 1970. The reader
-/// caches the last second that it parsed, because the next line usually has the same second.
-class TimeReader {
- public:
-  std::optional<std::int64_t> read(std::string_view line);
-
- private:
-  char second_text_[20] = {};
-  std::int64_t second_ = -1;
-};
-
 /// Returns the part of a log line after its timestamp and level.
 std::string_view fields_of(std::string_view line);
 
-std::optional<std::uint64_t> number_of(std::string_view value);
 /// Parses the number of a node or a phase. Returns 0 if `value` is not a number.
 inline std::uint32_t small_number_of(std::string_view value) {
   return static_cast<std::uint32_t>(number_of(value).value_or(0));

@@ -17,13 +17,13 @@
 #include "common/core/result.h"
 #include "common/core/transformed.h"
 #include "common/core/utf8.h"
+#include "common/os/disk/private_file.h"
 #include "common/os/flags.h"
 #include "common/os/process/standard_output.h"
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_command.h"
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/files/log_files.h"
-#include "tools/logs/files/private_file.h"
 #include "tools/logs/pages/page_text.h"
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/steps/scene_text.h"
@@ -150,7 +150,7 @@ Result<> trace_one(const std::vector<std::string>& folders, const std::string& o
     const std::string page = logs::fill_page(
         logs::trace_page,
         space_time_data(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1));
-    if (const Result<> written = logs::write_private_file(html, page); !written) {
+    if (const Result<> written = host::write_private_file(html, page); !written) {
       return written.error();
     }
     std::printf("the diagram: %s\n", html.c_str());

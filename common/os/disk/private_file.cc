@@ -1,4 +1,4 @@
-#include "tools/logs/files/private_file.h"
+#include "common/os/disk/private_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -7,21 +7,21 @@
 #include <cerrno>
 #include <cstring>
 
-namespace kv::logs {
+namespace kv::host {
 namespace {
 
-Error write_error(const std::string& path) {
+Error cannot_write(const std::string& path) {
   return {path + ": cannot be written: " + std::strerror(errno)};
 }
 
 }  // namespace
 
-Result<host::Descriptor> open_private_file(const std::string& path) {
+Result<Descriptor> open_private_file(const std::string& path) {
   constexpr mode_t mode = S_IRUSR | S_IWUSR;
-  host::Descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, mode)};
+  Descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, mode)};
   struct stat status {};
   if (!file.open() || ::fstat(file.number(), &status) != 0) {
-    return Error{write_error(path).message + ". Name a file in an existing, writable folder"};
+    return Error{cannot_write(path).message + ". Name a file in an existing, writable folder"};
   }
   // For our own file, fchmod() fails only on a file system without modes, such as FAT.
   if (S_ISREG(status.st_mode) && ::fchmod(file.number(), mode) != 0 &&
@@ -32,21 +32,21 @@ Result<host::Descriptor> open_private_file(const std::string& path) {
 }
 
 Result<> write_private_file(const std::string& path, std::string_view text) {
-  const Result<host::Descriptor> file = open_private_file(path);
+  const Result<Descriptor> file = open_private_file(path);
   if (!file) {
     return file.error();
   }
   if (::ftruncate(file->number(), 0) != 0 && errno != EINVAL) {  // EINVAL: a pipe or device
-    return write_error(path);
+    return cannot_write(path);
   }
   while (!text.empty()) {
     const ssize_t count = ::write(file->number(), text.data(), text.size());
     if (count < 0 && errno != EINTR) {
-      return write_error(path);
+      return cannot_write(path);
     }
     text.remove_prefix(count < 0 ? 0 : static_cast<std::size_t>(count));
   }
   return {};
 }
 
-}  // namespace kv::logs
+}  // namespace kv::host
