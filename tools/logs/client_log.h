@@ -12,7 +12,7 @@
 #include "common/checker/history.h"
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/log_time.h"
-#include "tools/logs/model/event.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 

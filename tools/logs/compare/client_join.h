@@ -20,7 +20,7 @@
 
 #include "tools/logs/compare/server_lives.h"
 #include "tools/logs/foreign_writes.h"
-#include "tools/logs/model/event.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 

@@ -6,10 +6,18 @@
 #include <string>
 #include <string_view>
 
+#include "common/wire/event_types.h"
 #include "tools/logs/files/log_time.h"
-#include "tools/logs/model/event.h"
 
 namespace kv::logs {
+
+using wire::Author;
+using wire::Duty;
+using wire::Event;
+using wire::EventKind;
+using wire::EventType;
+using wire::OtherEnd;
+using wire::Reason;
 
 /// The fields of a line up to its event. Only these fields identify the line's author.
 struct LineHead {
