@@ -192,7 +192,7 @@ BOOST_AUTO_TEST_CASE(a_reads_cost_counts_a_round_that_also_carries_entries) {
 BOOST_AUTO_TEST_CASE(the_steps_file_shows_two_replies_before_the_decision_in_whatever_order) {
   const std::string text = steps_file_of(paxos_write(5, {1, 2, 3}, {4, 5}));
   BOOST_TEST(text.contains("  first 2 of acceptors B C D E → leader: accepted\n"), text);
-  BOOST_TEST(text.contains("chosen\n      any 3 of 5 suffice, and it counts as one;"), text);
+  BOOST_TEST(text.contains("chosen\n      any 3 of 5 suffice, counting itself;"), text);
   BOOST_TEST(text.contains("client: OK\n  the other 2 → leader: accepted\n"), text);
   BOOST_TEST(steps_file_of(paxos_write(5, {5, 1, 3}, {4, 2})) == text);
   BOOST_TEST(steps_file_of(paxos_write(5, {5, 4, 3}, {1, 2})) == text);

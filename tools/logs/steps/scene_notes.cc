@@ -57,6 +57,8 @@ SceneNotes notes_of(const RunLines& run) {
     notes.heading.push_back("In steps.txt, " + joined(letters, ", ") + ".");
   }
   if (run.facts.phase >= 4) {
+    notes.heading.emplace_back(
+        "A decision needs only a majority, but more replies may precede it.");
     notes.heading.emplace_back("Not shown: the regular heartbeats, which also spread decisions.");
   }
   return notes;

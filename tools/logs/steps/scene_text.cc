@@ -177,7 +177,7 @@ void split_replies(std::vector<StepsText::Line>& lines, std::size_t at, const Sc
   const std::size_t others = replies.from.size() - needed;
   lines[at].remark.insert(
       0, fmt::format("any {} of {} suffice{}; ", majority(decision.voters), decision.voters,
-                     needed < majority(decision.voters) ? ", and it counts as one" : ""));
+                     needed < majority(decision.voters) ? ", counting itself" : ""));
   if (others == 0) {
     return;
   }
