@@ -1,10 +1,30 @@
 #include "common/wire/logfmt_reader.h"
 
 #include <charconv>
+#include <chrono>
 #include <cstring>
-#include <ctime>
 
 namespace kv::wire {
+namespace {
+
+/// Returns the seconds since 1970 of "2026-11-20T12:00:00", or a negative number for other text.
+std::int64_t second_of(std::string_view time) {
+  bool is_valid =
+      time[4] == '-' && time[7] == '-' && time[10] == 'T' && time[13] == ':' && time[16] == ':';
+  const auto part = [&](std::size_t at, std::size_t digits, unsigned most) {
+    const std::uint64_t number = number_of(time.substr(at, digits)).value_or(UINT64_MAX);
+    is_valid = is_valid && number <= most;
+    return is_valid ? static_cast<int>(number) : 0;
+  };
+  const auto date = std::chrono::year{part(0, 4, 9999)} / part(5, 2, 12) / part(8, 2, 31);
+  const int of_day = (part(11, 2, 23) * 60 + part(14, 2, 59)) * 60 + part(17, 2, 60);
+  return is_valid && date.ok()
+             ? std::chrono::sys_seconds{std::chrono::sys_days{date}}.time_since_epoch().count() +
+                   of_day
+             : -1;
+}
+
+}  // namespace
 
 std::optional<std::int64_t> TimeReader::read(std::string_view line) {
   constexpr std::size_t second_bytes = 19;  // without the fraction
@@ -14,10 +34,8 @@ std::optional<std::int64_t> TimeReader::read(std::string_view line) {
     return std::nullopt;
   }
   if (second_ < 0 || std::memcmp(line.data(), second_text_, second_bytes) != 0) {
-    std::tm time{};
     std::memcpy(second_text_, line.data(), second_bytes);
-    const char* const end = ::strptime(second_text_, "%Y-%m-%dT%H:%M:%S", &time);
-    second_ = end == second_text_ + second_bytes ? ::timegm(&time) : -1;
+    second_ = second_of(line);
     if (second_ < 0) {
       return std::nullopt;
     }
