@@ -93,7 +93,8 @@ def test_flags_reach_the_servers(box, compare_script):
 
 
 @pytest.mark.parametrize("phases, flags, script, why", [
-    ("4 5", "--leader none", "s", "phase 5 has no flag --leader.*PHASES"), ("4", "--lead=none", "s", "no flag --lead"),
+    ("4 5", "--leader none", "s", "phase 5.*PHASES.*no flag --leader"), ("4", "--lead=none", "s", "no flag --lead"),
+    ("3", "--vote-timeout 2m", "s", "phase 3.*from 10ms to 1m"), ("4", "leader none", "s", "phase 4.*'leader'"),
     ("4", "--leader nobody", "s", "phase 4.*--leader"), ("4", "--dir d", "s", "can't have --dir"),
     ("4", "--data d", "s", "--data: the cluster gives"), ("4", "--leader none", "", "FLAGS need a script")])
 def test_wrong_flags_are_refused_before_the_last_scripts_logs_are_deleted(

@@ -15,15 +15,12 @@ fail() {
 
 build() { "$MAKE" --no-print-directory script_programs PROGRAMS="$*"; }
 
-# check_flags PHASE: fails unless `quintet cluster` or the phase's server takes each flag, and its value.
+# check_flags PHASE: only a server knows which flags and values it takes, so a cluster tries them in a scratch folder.
 check_flags() {
-  local server=$QUINTET_BIN/phase$1_server known flag wrong
-  known=$("$server" --help && "$QUINTET_BIN/quintet" cluster --help)
-  for flag in "${flags[@]%%=*}"; do
-    [[ $flag != -* || $known == *$'\n'"  $flag "* ]] ||
-      fail "phase $1 has no flag $flag. Check FLAGS, or choose the phases that have it, as in PHASES=4"
-  done
-  wrong=$("$server" "${flags[@]}" --help 2>&1) || fail "FLAGS don't suit phase $1, one of PHASES: ${wrong#*: }"
+  local said
+  echo PING >"$scratch/ping.txt"
+  said=$(tools/logs/play.sh "$1" "$scratch/ping.txt" "$scratch/$1" "${flags[@]}" 2>&1) ||
+    fail "FLAGS don't suit phase $1. Correct them, or choose other PHASES, as in PHASES=4: ${said#*_server: }"
 }
 
 # show_progress FOLDER: turns the played lines into one line. A terminal sees it count.
@@ -59,8 +56,10 @@ for phase in "${phases[@]}"; do
   [ "$phase" -ne 2 ] || programs+=(rpc_client)
 done
 build "${programs[@]}"
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
 for phase in "${phases[@]}"; do
-  check_flags "$phase"
+  [ "${#flags[@]}" -eq 0 ] || check_flags "$phase"
 done
 
 for name in "${names[@]:1}"; do
@@ -74,4 +73,4 @@ for phase in "${phases[@]}"; do
   tools/logs/play.sh "$phase" "$script" "$logs/${names[phase]}" "${flags[@]}" | show_progress "$logs/${names[phase]}"
 done
 echo
-exec "$QUINTET_BIN/quintet" compare "$logs" --html logs/report.html
+"$QUINTET_BIN/quintet" compare "$logs" --html logs/report.html
