@@ -15,7 +15,7 @@ set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_clie
   common/dialects/info_commands common/dialects/object_commands common/dialects/sentinel_commands
   common/dialects/events/sentinels common/sim/scenario/scenario_
   tools/cluster/ tools/remote/ tools/lessons/ tools/playground/ tools/logs/model/ tools/logs/steps/ tools/logs/trace/
-  tools/logs/files/log_files tools/logs/compare/close_up tools/logs/compare/compare_command tools/logs/compare/script_table
+  tools/logs/files/log_files tools/logs/compare/close_up tools/logs/compare/compare_command tools/logs/compare/script/script_table
   tools/logs/compare/compare_table tools/logs/compare/experiment tools/logs/compare/report tools/logs/compare/run_words)
 # Among those, what each request of a load or each line of a log passes through.
 set(hot_paths common/client/line_codec phase1_sockets/client/client_channel phase1_sockets/client/client_driver

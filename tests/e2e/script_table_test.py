@@ -93,8 +93,9 @@ def test_only_a_value_that_should_be_there_is_called_lost(box, between, after, c
 
 def test_a_value_that_looks_like_another_result_has_quotes(box):
     played(box, 1, [("PUT a lost", "ok"), ("GET a", "ok value=lost"), ("PUT a no server", "ok"),
-                    ("GET a", 'ok value="no server"'), ("GET b", "ok value_bytes=300")])
-    assert [row[1] for row in rows_of(compared(box))[1:-1]] == ["OK", '"lost"', "OK", '"no server"', "<300 bytes>"]
+                    ("GET a", 'ok value="no server"'), ("GET b", "ok value_bytes=300"), ("GET a", "ok value=OK")])
+    assert [row[1] for row in rows_of(compared(box))[1:-1]] == [
+        "OK", '"lost"', "OK", '"no server"', "<300 bytes>", '"OK"']
 
 
 @pytest.mark.parametrize("phases", [[4], [1, 5], [1, 2, 3, 4, 5]])

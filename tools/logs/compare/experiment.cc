@@ -124,7 +124,8 @@ std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcom
 
 /// Returns the value that a GET has found. Quotes tell it from the other results.
 std::string found_value(const Step& answer) {
-  constexpr std::array<std::string_view, 4> results{"NOT_FOUND", "lost", "refused", "failed"};
+  constexpr std::array<std::string_view, 7> results{"OK",   "NOT_FOUND", "CONFLICT", "unknown",
+                                                    "lost", "refused",   "failed"};
   if (const std::uint64_t bytes = number_in(answer, "value_bytes"); bytes > 0) {
     return fmt::format("<{} bytes>", bytes);  // the client logs no long value
   }

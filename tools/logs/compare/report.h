@@ -7,7 +7,7 @@
 
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_group.h"
-#include "tools/logs/compare/script_table.h"
+#include "tools/logs/compare/script/script_table.h"
 #include "tools/logs/steps/usual_operations.h"
 
 namespace kv::logs {

@@ -1,4 +1,4 @@
-#include "tools/logs/compare/script_table.h"
+#include "tools/logs/compare/script/script_table.h"
 
 #include <fmt/format.h>
 
