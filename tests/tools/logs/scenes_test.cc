@@ -334,6 +334,23 @@ BOOST_AUTO_TEST_CASE(a_restart_of_an_acceptor_is_shown_before_its_next_promise) 
   BOOST_TEST(text.find("its acceptor restarted") < text.find("promise"), text);
 }
 
+BOOST_AUTO_TEST_CASE(a_replica_is_up_above_its_catching_up_whenever_it_becomes_ready) {
+  const auto text_if_ready_at = [](std::ptrdiff_t place) {
+    LogLines lines{"phase=4 process=cluster event=cluster_ready",
+                   "phase=4 process=cluster event=replica_ended on=3",
+                   "phase=4 node=3 event=started"};
+    add_message(lines, 3, 1, "learn");
+    add_message(lines, 1, 3, "learned");
+    lines.insert(lines.begin() + place, "phase=4 process=cluster event=replica_ready on=3");
+    return steps_file_of(lines);
+  };
+  const std::string text = text_if_ready_at(3);
+  BOOST_TEST_REQUIRE(text.contains("catches up"), text);
+  BOOST_TEST(text.find("is up") < text.find("catches up"), text);
+  BOOST_TEST(text_if_ready_at(5) == text);
+  BOOST_TEST(text_if_ready_at(7) == text);
+}
+
 BOOST_AUTO_TEST_CASE(control_and_text_direction_characters_in_a_key_never_reach_the_terminal) {
   const std::string text = narrated(with_client(
       "", {R"(phase=2 event=request op=c.1 verb=get key="\u001b\u00ff\u00e2\u0080\u00ae")",

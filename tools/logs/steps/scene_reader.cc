@@ -269,13 +269,20 @@ void SceneReader::report_changes(const Step& step) {
   const bool is_quiet = step.id == Event::send || !step.op.empty();
   const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
   const std::vector<Change> changes = log_.observe(step);
+  // A restarted replica can begin to catch up before it is ready for clients. If the open side
+  // scene has begun after the replica's start, it stays open, and "is up" goes above it.
+  const Micros side_at = std::min(side_.open_since(), step.at);
+  const bool goes_above =
+      step.id == Event::replica_ready &&
+      !std::ranges::contains(log_.between({side_at, step.at}), Event::started, &Step::id);
   for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.describe(step, changes, log_)) {
     // A fault ends the open side scene, so that later messages appear below the fault. Single roles
     // fail too often for that, so only a role's restart ends the scene.
     if (scene.kind == Scene::Kind::fault || (scene.change && step.id == Event::role_born)) {
-      take_side_scene(INT64_MAX);
+      take_side_scene(goes_above ? step.at : INT64_MAX);
       side_.forget();
     }
+    scene.at = goes_above ? side_at : scene.at;
     scene.leaders = leaders;
     add_scene(std::move(scene));
   }
