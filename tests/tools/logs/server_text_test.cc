@@ -71,6 +71,29 @@ BOOST_AUTO_TEST_CASE(a_write_has_each_replicas_part_and_counts_resends_but_has_n
              "node 1  answer   PUT k blue: OK, after 4.10 ms\n");
 }
 
+BOOST_AUTO_TEST_CASE(the_copies_of_a_forward_and_of_its_reply_are_counted_by_messages) {
+  const std::string forward = "node=1 event=send to=4 name=forward ops=c.1";
+  const std::string reply = "node=1 event=forward_reply op=c.1 from=4";
+  BOOST_TEST(
+      text_of(3, {typed, "node=1 " + asked, "node=1 event=forwarded op=c.1 to=4", forward, forward,
+                  forward, "node=1 event=receive msg=1 from=4 name=forward_reply", reply, reply,
+                  "node=1 event=receive msg=2 from=4 name=forward_reply", reply}) ==
+      "node 1  request  PUT k blue, from 10.0.0.1:5 over TCP\n"
+      "node 1  send     forward to 4: PUT k blue (2 sent again)\n"
+      "node 1  receive  forward_reply from 4: PUT k blue (1 sent again)\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_raft_leaders_reply_to_a_second_copy_of_a_forward_is_counted) {
+  const std::string text =
+      text_of(5, {"node=2 " + asked, "node=1 event=propose op=c.1 index=2 term=1",
+                  "node=1 event=propose op=c.1 index=3 term=1",
+                  "node=1 event=send msg=1 to=2 name=forward_reply",
+                  "node=2 event=receive msg=1 from=1 name=forward_reply",
+                  "node=2 event=forward_reply op=c.1 from=1", "node=2 " + answered,
+                  "node=1 event=send msg=2 to=2 name=forward_reply"});
+  BOOST_TEST(text.contains("forward_reply from 1: PUT k … (1 sent again)\n"), text);
+}
+
 BOOST_AUTO_TEST_CASE(a_record_is_on_disk_only_after_a_sync) {
   Fields fields = raft_write;
   std::erase(fields, "node=2 event=sync records=1");

@@ -27,6 +27,8 @@ void add_notes(const Scene& scene, SceneNotes& notes) {
       notes.failures.emplace(claim.from, claim.since);
     } else if (claim.fact == Fact::read && scene.has_cost) {
       notes.reads[{claim.from, claim.at}] = reason_to_answer(scene);
+    } else if (scene.phase == 5 && claim.message == MessageKind::forward_reply && claim.cost > 1) {
+      notes.resent_replies[scene.op] = claim.cost - 1;
     } else if (claim.cost > 0 &&
                (claim.name == "heartbeat" || claim.message == MessageKind::confirmed)) {
       const SceneRow row = row_of(claim, scene);

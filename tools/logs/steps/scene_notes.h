@@ -22,6 +22,8 @@ struct SceneNotes {
   std::map<std::tuple<std::uint32_t, std::uint64_t, Micros>, std::string> heartbeats{};
   std::map<NodeAndTime, std::string> reads{};  // Paxos and Raft: why the node could answer
   std::set<NodeAndTime> failures{};            // the failures of roles that a scene names
+  /// Raft: how many replies to a forwarded write followed the first one, by the write's ID.
+  std::map<std::string, std::uint32_t> resent_replies{};
 };
 
 SceneNotes notes_of(const RunLines& run);

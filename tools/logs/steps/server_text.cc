@@ -74,6 +74,7 @@ class ServerText {
     std::optional<std::string> value{};
     std::uint32_t results = 0;  // how many answers had the result `ok`
     bool has_arrived = false;   // a request was told; false for a server's number, such as .7
+    bool is_queued = false;     // its forward has a line, but the message has not left yet
     Micros locked_at = 0;
     Micros executed_at = -1;
   };
@@ -92,6 +93,7 @@ class ServerText {
     std::uint64_t applied = 0;
     std::uint64_t applied_before_start = 0;
     std::uint64_t applied_before_role = 0;  // `applied` at the latest restart of a role
+    std::uint64_t latest_reply = 0;  // the number of the latest forward_reply that has arrived
     std::vector<Record> records{};
   };
 
@@ -105,6 +107,8 @@ class ServerText {
   void describe_log(const Step& step);
   void describe_election(const Step& step, bool has_led);
   void describe_request(const Step& step);
+  void describe_forward_reply(const Step& step);
+  void follow_forwards(const Step& step, const Message& message);
   void describe_answer(const Step& step);
   void describe_write(const Step& step);
   void describe_apply(const Step& step);
@@ -166,7 +170,7 @@ void ServerText::add_once(const Step& step, Line line, std::string_view about, s
       told.line = lines_.emplace(told.line_at = step.at, std::move(line));
     }
     told.line->second.to.insert(to);
-  } else if (to != 0 && !line.details.empty() && step.at - told.line_at < held_for) {
+  } else if (!line.details.empty() && step.at - told.line_at < held_for) {
     ++told.line->second.resent;
   }
 }
@@ -228,6 +232,7 @@ void ServerText::describe(const Step& step) {
   }
   if (const std::optional<Message> message = log_.message_with_reason(step)) {
     describe_heartbeat(step, *message);
+    follow_forwards(step, *message);
     std::string_view transactions = step.phase == 3 ? field_of(step, "txns") : "";
     do {
       describe_message(step, message->item_about(take_item(transactions, ',')).value_or(*message));
@@ -374,12 +379,43 @@ void ServerText::describe_request(const Step& step) {
         "a malformed packet" + (text("bytes").empty() ? "" : " of " + text("bytes") + " bytes") +
             suffix(step, ", from ", "from") + suffix(step, ": ", "why"));
   } else if (step.id == Event::forwarded || step.id == Event::read_query) {
+    calls_[step.op].is_queued = true;
     add_once(
         step,
         {step.node, "send", step.id == Event::forwarded ? "forward" : step.event, {}, title(step)},
         step.op.empty() ? std::to_string(step.at) : step.op, node_at(OtherEnd::to, step.rest));
-  } else if (step.id == Event::forward_reply || step.id == Event::read_grant) {
-    add(step, "receive", fmt::format("{} from {}: {}", step.event, step.from, title(step)));
+  } else if (step.id == Event::forward_reply) {
+    describe_forward_reply(step);
+  } else if (step.id == Event::read_grant) {
+    add(step, "receive", fmt::format("read_grant from {}: {}", step.from, title(step)));
+  }
+}
+
+/// In 2PC, one message can answer many copies of a forward, and each answer has a log line. In
+/// Raft, only the first reply has one, so the write's scene supplies the number of the others.
+void ServerText::describe_forward_reply(const Step& step) {
+  Line line{step.node, "receive", fmt::format("forward_reply from {}", step.from), {}, title(step)};
+  const std::string message = fmt::format("{} {}", line.text, nodes_[step.node].latest_reply);
+  if (told_.try_emplace(fmt::format("{} {} {}", message, step.op, line.details)).second) {
+    const auto resent = notes_.resent_replies.extract(step.op);
+    line.resent = resent ? resent.mapped() : 0;
+    add_once(step, std::move(line), step.op.empty() ? message : step.op);
+  }
+}
+
+/// When 2PC forwards a write again, it logs only the message, with the IDs of its writes.
+void ServerText::follow_forwards(const Step& step, const Message& message) {
+  if (message.kind == MessageKind::forward_reply && step.id == Event::receive) {
+    nodes_[step.node].latest_reply = message.number;
+  } else if (message.kind == MessageKind::forward && step.id == Event::send) {
+    const std::string ops = text_in(step.rest, "ops");
+    for (std::string_view rest = ops; !rest.empty();) {
+      Step copy;
+      copy.op = take_item(rest, ',');
+      if (!copy.op.empty() && !std::exchange(calls_[copy.op].is_queued, false)) {
+        add_once(step, {step.node, "send", "forward", {}, title(copy)}, copy.op, message.to);
+      }
+    }
   }
 }
 
