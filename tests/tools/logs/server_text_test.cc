@@ -229,7 +229,26 @@ BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_unless_they_touch_an_operatio
   BOOST_TEST(std::ranges::count(text, '\n') == 2 * FaultWords::random_failures_max + 6, text);
   BOOST_TEST(text.contains("node 3  down     its acceptor failed\nnode 1  request"), text);
   BOOST_TEST(text.ends_with("node 3  up       its acceptor restarted\n"
-                            "all     fault    meanwhile, at random: 7 acceptor failures\n"),
+                            "all     fault    meanwhile, at random: 8 acceptor failures\n"),
+             text);
+}
+
+BOOST_AUTO_TEST_CASE(random_failures_that_together_stop_writes_have_their_lines) {
+  Fields fields{"process=cluster event=cluster_started replicas=3",
+                "process=cluster event=replica_ready on=1",
+                "process=cluster event=replica_ready on=2",
+                "process=cluster event=replica_ready on=3",
+                "node=1 event=leader ballot=1.1.1 members=1,2,3",
+                "process=cluster event=cluster_ready"};
+  const std::string dies = " event=role_died role=acceptor by=chance";
+  for (int i = 0; i < 5; ++i) {
+    fields.append_range(Fields{"node=1" + dies, "node=1 event=role_born role=acceptor"});
+  }
+  fields.append_range(Fields{"node=2" + dies, "node=3" + dies});
+  const std::string text = text_of(4, fields);
+  BOOST_TEST(text.contains("node 2  down     its acceptor failed\n"
+                           "node 3  down     its acceptor failed\n"
+                           "all     status   writes stop: no majority, with 1 of 3 acceptors\n"),
              text);
 }
 

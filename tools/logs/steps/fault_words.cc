@@ -172,17 +172,20 @@ bool FaultWords::is_summed_up(const Change& change, Micros at, bool matters,
   if (change.kind == Change::Kind::role_born) {
     return told_dead_.erase({change.node, change.role}) == 0;
   }
-  if (matters || ++random_failures_ <= random_failures_max) {
-    told_dead_.emplace(change.node, change.role);
-    return false;
-  }
-  if (random_failures_ == random_failures_max + 1) {
+  if (++random_failures_ == random_failures_max + 1) {
     summed_up_at_ = at;
     out.push_back(scene_with(Scene::Kind::role, {"roles keep failing at random: from here on, you "
                                                  "see a failure in the write that it affects"}));
   }
-  ++untold_failures_[change.role];
-  return true;
+  // The sum also counts the failures that matter, so that it is the same in every text.
+  if (random_failures_ > random_failures_max) {
+    ++untold_failures_[change.role];
+    if (!matters) {
+      return true;
+    }
+  }
+  told_dead_.emplace(change.node, change.role);
+  return false;
 }
 
 std::vector<Scene> FaultWords::sum_up(Micros at) {

@@ -6,6 +6,7 @@
 #include <csignal>
 #include <map>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -119,6 +120,8 @@ class ServerText {
   const TextSink take_;
   OperationFinder finder_;
   RunLog log_;
+  RunLog preview_;                                       // learn() follows the cluster in it
+  std::set<SceneNotes::NodeAndTime> stopping_failures_;  // of roles that are dead while writes stop
   FaultWords faults_;
   SceneNotes notes_;  // its heading waits for the run's first line
   std::unordered_map<std::string, Call> calls_;
@@ -131,6 +134,12 @@ class ServerText {
 
 void ServerText::learn(const Step& step) {
   finder_.follow(step);
+  if (step.author != Author::client && !preview_.observe(step).empty() &&
+      preview_.cluster().availability().value_or(Availability{}).stops_all_writes()) {
+    for (const Trouble& each : preview_.timeline().troubles({step.at, step.at})) {
+      stopping_failures_.emplace(each.node, each.when.begin);
+    }
+  }
   if (step.op.empty() || (step.duty != Duty::request && step.duty != Duty::answer)) {
     return;
   }
@@ -253,7 +262,8 @@ void ServerText::describe_changes(const Step& step) {
   if (!changes.empty()) {
     told_.clear();  // a resent message may arrive now
   }
-  const bool matters = notes_.failures.contains({step.node, step.at});
+  const bool matters = notes_.failures.contains({step.node, step.at}) ||
+                       stopping_failures_.contains({step.node, step.at});
   for (const Scene& scene : faults_.describe(step, changes, log_, matters)) {
     const Change change = scene.change.value_or(Change{.kind = fault_begins});
     const auto is = [&change](auto... kinds) { return ((change.kind == kinds) || ...); };
