@@ -243,6 +243,17 @@ BOOST_AUTO_TEST_CASE(the_terminal_and_the_steps_file_count_repeated_requests_and
   BOOST_TEST(steps_file_of(lines).ends_with(cost), steps_file_of(lines));
 }
 
+BOOST_AUTO_TEST_CASE(a_cost_says_that_its_count_ends_when_the_client_gives_up) {
+  LogLines lines{put_asked, "phase=4 node=1 event=request op=c.1 verb=put key=k",
+                 "phase=4 node=1 event=in_slot op=c.1 slot=2 ballot=1.1.1"};
+  add_message(lines, 1, 2, "accept slot=2");
+  add_message(lines, 1, 2, "accept slot=2");
+  lines.emplace_back("client=c event=timeout op=c.1");
+  BOOST_TEST(narrated(lines).ends_with("    including 1 sent again\n"
+                                       "    counted only until 0.25 s after the client gave up\n"),
+             narrated(lines));
+}
+
 BOOST_AUTO_TEST_CASE(a_read_is_confirmed_by_the_round_that_its_first_query_has_caused) {
   const std::string query = "phase=4 node=2 event=read_query op=c.1 to=1";
   LogLines lines{"phase=4 node=1 event=leader ballot=1.1.1 members=1,2,3",

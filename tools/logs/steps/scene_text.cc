@@ -40,13 +40,16 @@ std::string counted(std::uint64_t count, std::string_view noun) {
 
 /// Returns a line such as "cost: 8 messages between replicas, 5 syncs", if the logs prove the cost.
 /// On slow links, copies can still be in flight when the scene is made, so the text names that
-/// time.
+/// time. If the client gave up, the replicas may work on the write for much longer.
 std::string cost_text(const Scene& scene) {
   std::string text = fmt::format("  cost: {} between replicas, {}\n",
                                  counted(scene.messages, "message"), counted(scene.syncs, "sync"));
-  if (scene.resent > 0) {
-    text += fmt::format("    including {} sent again, until {} s after the answer\n", scene.resent,
-                        SceneReader::delay / 1e6);
+  const std::string until = fmt::format("until {} s after the", SceneReader::delay / 1e6);
+  if (std::ranges::contains(scene.claims, Fact::gives_up, &Claim::fact)) {
+    text += scene.resent == 0 ? "" : fmt::format("    including {} sent again\n", scene.resent);
+    text += fmt::format("    counted only {} client gave up\n", until);
+  } else if (scene.resent > 0) {
+    text += fmt::format("    including {} sent again, {} answer\n", scene.resent, until);
   }
   return scene.has_cost ? text : "";
 }
