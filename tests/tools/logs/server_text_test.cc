@@ -190,6 +190,7 @@ BOOST_AUTO_TEST_CASE(a_read_without_messages_says_why_it_needs_none) {
                     "node=1 event=answer op=c.1 verb=get result=not_found"};
   BOOST_TEST(text_of(1, read).contains("read     GET k: from its own memory; no other copy"));
   BOOST_TEST(text_of(3, read).contains("; it has voted on every write"));
+  BOOST_TEST(text_of(3, read).contains("but waits while the key is locked\n"));
   BOOST_TEST(text_of(5, read).contains("; this text lacks its confirmation"));
 }
 

@@ -446,7 +446,8 @@ void ServerText::describe_answer(const Step& step) {
     add(step, "read",
         title(step) + ": from its own memory; " +
             (step.phase <= 2   ? "no other copy exists"
-             : step.phase == 3 ? "it has voted on every write, so it asks no other replica"
+             : step.phase == 3 ? "it has voted on every write, so it asks no other replica, but "
+                                 "waits while the key is locked"
              : known == notes_.reads.end() ? "this text lacks its confirmation"
                                            : known->second));
   }
