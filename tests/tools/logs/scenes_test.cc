@@ -51,10 +51,10 @@ void add_message(LogLines& lines, int from, int to, std::string_view what) {
 /// Returns the log of a write at leader 1 of Paxos. The acceptors `early` accept before the
 /// decision, and `late` after the answer.
 LogLines paxos_write(int size, const std::vector<int>& early, const std::vector<int>& late) {
-  LogLines lines{
-      "phase=4 node=1 event=leader ballot=1.1.1 members=" + joined(nodes_up_to(size), ","),
-      "phase=4 node=1 event=request op=c.1 verb=put key=k",
-      "phase=4 node=1 event=in_slot op=c.1 slot=2 ballot=1.1.1"};
+  LogLines lines{"phase=4 node=1 event=leader ballot=1.1.1 members=" +
+                     joined(nodes_up_to(static_cast<std::uint32_t>(size)), ","),
+                 "phase=4 node=1 event=request op=c.1 verb=put key=k",
+                 "phase=4 node=1 event=in_slot op=c.1 slot=2 ballot=1.1.1"};
   for (int node = 2; node <= size; ++node) {
     add_message(lines, 1, node, "accept slot=2");
   }
