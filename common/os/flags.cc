@@ -15,6 +15,7 @@
 #include "common/core/check.h"
 #include "common/core/joined.h"
 #include "common/core/text/wrapping.h"
+#include "common/core/transformed.h"
 #include "common/os/process/standard_output.h"
 #include "common/os/process/version.h"
 
@@ -147,6 +148,17 @@ Result<Peer> read_peer(std::string_view text, const std::vector<Peer>& earlier) 
   return Peer{node, *rpc};
 }
 
+/// CLI11 interprets some values, and which ones depends on its version: `[a,b]` is a list, `{}` an
+/// empty list, and `%%` a separator. It leaves a value alone that ends with this mark. So each
+/// value has the mark while CLI11 holds it. No word of a command line can contain a NUL.
+constexpr char value_mark = '\0';
+
+std::vector<std::string> as_typed(const std::vector<std::string>& marked) {
+  return transformed(marked, [](const std::string& word) {
+    return word.substr(0, word.size() - (word.ends_with(value_mark) ? 1 : 0));
+  });
+}
+
 constexpr const char* arguments_group = "Arguments";
 constexpr const char* common_group = "Common flags";
 constexpr const char* other_group = "Other flags";
@@ -248,7 +260,7 @@ struct Flags::Parser {
   /// The reader gets the occurrences that the option's policy keeps, joined by commas.
   CLI::Option* add(const std::string& name, const Reader& reader, const std::string& help) {
     const auto take = [name, reader](const CLI::results_t& occurrences) {
-      if (const Result<> read = reader(joined(occurrences, ",")); !read) {
+      if (const Result<> read = reader(joined(as_typed(occurrences), ",")); !read) {
         throw CLI::ValidationError(name, read.error().message);
       }
       return true;
@@ -267,21 +279,24 @@ struct Flags::Parser {
                : nullptr;
   }
 
-  /// If a value is missing (`--log $UNSET --legacy`) or empty (`--log= --legacy`), CLI11 would use
-  /// the next flag as the value.
-  void give_each_its_value(std::vector<std::string>& arguments) const {
-    for (std::size_t i = 0; i < arguments.size() && arguments[i] != "--"; ++i) {
-      const std::string flag = arguments[i];
-      const CLI::Option* const option = find(flag);
-      if (option == nullptr || option->get_items_expected_min() == 0) {
-        continue;
-      }
-      if (flag.find('=') == flag.size() - 1) {
-        arguments[i].pop_back();
-        arguments.insert(arguments.begin() + static_cast<std::ptrdiff_t>(++i), "");
-      } else if (!flag.contains('=') && ++i < arguments.size() && find(arguments[i]) != nullptr) {
-        throw CLI::ValidationError(flag,
-                                   "its value is missing, " + arguments[i] + " is the next flag");
+  /// Appends value_mark to each flag's value and to each argument without a name. It refuses a
+  /// missing value (`--log $UNSET --legacy`), because CLI11 would use the next flag as the value.
+  void mark_values(std::vector<std::string>& arguments) const {
+    bool flags_have_ended = false;
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+      const std::string word = arguments[i];
+      const CLI::Option* const option = find(word);
+      const bool takes_value = option != nullptr && option->get_items_expected_min() > 0;
+      if (flags_have_ended || !word.starts_with('-') || (takes_value && word.contains('='))) {
+        arguments[i] += value_mark;
+      } else if (word == "--") {
+        flags_have_ended = true;
+      } else if (takes_value && i + 1 < arguments.size()) {
+        std::string& value = arguments[++i];
+        if (find(value) != nullptr) {
+          throw CLI::ValidationError(word, "its value is missing, " + value + " is the next flag");
+        }
+        value += value_mark;
       }
     }
   }
@@ -289,7 +304,7 @@ struct Flags::Parser {
   /// The error for an unknown flag, or else that of `parsed`, or else that for an argument too
   /// many. CLI11's own error would repeat the value of an unknown flag, which may be a password.
   Result<> check_extras(const Result<>& parsed) const {
-    std::vector<std::string> extras = app.remaining();
+    std::vector<std::string> extras = as_typed(app.remaining());
     std::erase(extras, "--");                  // it only ends the flags
     for (const std::string& extra : extras) {  // first, because a missing flag may be misspelt
       if (extra.size() > 1 && extra.starts_with('-')) {
@@ -483,7 +498,9 @@ void Flags::add_optional(const std::string& shape, const Reader& reader, const s
 
 void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
                      const std::string& help) {
-  parser_->app.add_option(shape, target, help)->group(arguments_group);
+  const auto take = [&target](const std::vector<std::string>& words) { target = as_typed(words); };
+  parser_->app.add_option_function<std::vector<std::string>>(shape, take, help)
+      ->group(arguments_group);
 }
 
 void Flags::refuse(const std::string& name, const std::string& why) {
@@ -507,7 +524,7 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
                                 std::string& error) {
   Result<> parsed;
   try {
-    parser_->give_each_its_value(arguments);
+    parser_->mark_values(arguments);
     std::ranges::reverse(arguments);  // CLI11 reads them from the back
     parser_->app.parse(std::move(arguments));
   } catch (const CLI::Success& asked) {

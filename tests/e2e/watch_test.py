@@ -193,6 +193,15 @@ def test_the_commands_say_which_server_is_missing_and_a_watch_ends_with_its_read
 
 
 @pytest.mark.parametrize("phase", [2])
+def test_a_key_in_brackets_is_locked_and_watched_as_typed(replicas, quintet):
+    db = serve(replicas)[0]
+    for key in "[a]", "[]", "[a,b]", "[[a]]":
+        db.set(key, "another")
+        assert quintet("lock", key, "--wait", "0s", "--", "true").wait() == 75
+        assert f"key={key} value=another" in quintet("watch", key, "--load", "--count", 2).finish().out
+
+
+@pytest.mark.parametrize("phase", [2])
 def test_quintet_lock_passes_a_signal_on_and_frees_the_lock(replicas, quintet):
     db = serve(replicas)[0]
     locker = quintet("lock", "job", "--ttl", "1h", "--", "sh", "-c", "exec 3<&0; cat <&3 & echo $!; wait",

@@ -177,6 +177,32 @@ BOOST_AUTO_TEST_CASE(two_dashes_end_the_flags) {
   BOOST_TEST(file == "--odd-name");
 }
 
+BOOST_AUTO_TEST_CASE(every_value_arrives_as_typed) {
+  for (const std::string word :
+       {"[a]", "[]", "[a,b]", "[[a]]", "[[aa]]", "{}", "%%", "++", "a,b", "a=b", " a ", "'a'",
+        R"("a b")", R"-(B"(\x41)")-", "-", "-5", ""}) {
+    BOOST_TEST_INFO_SCOPE("word: " << word);
+    Flags flags{"tool", "Does it."};
+    std::vector<std::string> values;
+    const auto keep = [&values](std::string_view text) {
+      values.emplace_back(text);
+      return Result<>{};
+    };
+    flags.add_value("--apart", "TEXT", "", keep, "a value");
+    flags.add_value("--joined", "TEXT", "", keep, "a value");
+    flags.add_list("--list", "TEXT,...", "", keep, "a list");
+    flags.add_optional("FIRST", keep, "an argument");
+    std::vector<std::string> rest;
+    flags.add_rest("MORE", rest, "arguments");
+    const Outcome outcome = parse(flags, {"--apart", word, "--joined=" + word, "--list", word, word,
+                                          word, "--", word, "--", "--apart=" + word});
+    BOOST_TEST(outcome.error == "");
+    BOOST_TEST(values == std::vector(4, word), boost::test_tools::per_element());
+    const std::vector<std::string> expected{word, word, "--", "--apart=" + word};
+    BOOST_TEST(rest == expected, boost::test_tools::per_element());
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_flag_without_its_value_is_refused) {
   Program program;
   const Outcome outcome = program.run({"--tcp"});
