@@ -1,5 +1,9 @@
 #include "tools/gateway/flags/settings.h"
 
+#include <algorithm>
+
+#include "common/os/sockets/address.h"
+
 namespace kv::etcd {
 namespace {
 
@@ -60,6 +64,28 @@ Result<> check_combination(const GatewaySettings& settings) {
   return {};
 }
 
+/// A name that does not resolve now may lead to another machine later.
+bool is_on_loopback(const host::Endpoint& member) {
+  const auto addresses = host::resolve(member, SOCK_STREAM, host::Purpose::connect);
+  return addresses && std::ranges::all_of(*addresses, host::is_loopback);
+}
+
+/// A password or a certificate guards the keys on their way to etcd too.
+Result<> check_etcd_is_guarded(const GatewaySettings& settings) {
+  const host::ServerFlags& server = settings.service.server;
+  if (!server.guards_keys() || settings.tls.wanted() || server.security.insecure ||
+      server.reload_pid != 0) {
+    return {};
+  }
+  const auto remote = std::ranges::find_if_not(settings.members, is_on_loopback);
+  if (remote == settings.members.end()) {
+    return {};
+  }
+  return Error{"--etcd: " + host::to_text(*remote) + " may be another machine, and the keys that " +
+               (server.password_file.empty() ? "TLS" : "the password") +
+               " guards would cross the network in plain: give --etcd-ca, or --insecure"};
+}
+
 }  // namespace
 
 std::optional<int> parse_gateway_flags(int argc, const char* const* argv,
@@ -69,6 +95,7 @@ std::optional<int> parse_gateway_flags(int argc, const char* const* argv,
                     "itself, so there can be many."};
   declare(flags, settings);
   flags.finally([&settings] { return check_combination(settings); });
+  flags.finally([&settings] { return check_etcd_is_guarded(settings); });
   return flags.parse(argc, argv);
 }
 
