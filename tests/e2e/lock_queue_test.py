@@ -317,7 +317,7 @@ def test_a_lock_that_expires_before_its_answer_comes_is_not_used(box, replicas):
     assert waiter.out.text == "" and waiter.stop() == -signal.SIGTERM
 
 
-@pytest.mark.parametrize("phase", [2])
+@pytest.mark.parametrize("phase", [5])
 def test_a_waiter_whose_answer_is_lost_has_one_place(box, replicas):
     line = Line(box, replicas)
     proxy = SlowAnswers(box, replicas[1].ports["rpc"])

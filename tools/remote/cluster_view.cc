@@ -426,4 +426,8 @@ std::string size_text(double bytes) {
   return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 1, units[unit]);
 }
 
+bool is_replica(const rpc::MethodList& list) {
+  return std::ranges::contains(list.methods, server::server_status.id, &rpc::MethodList::Line::id);
+}
+
 }  // namespace kv::remote

@@ -127,4 +127,8 @@ ServerStatus printable(ServerStatus status);
 /// Formats a size for people, such as "512B" or "1.5GiB".
 std::string size_text(double bytes);
 
+/// Whether a server with these methods is a replica, and not a single store. Its hello can't tell:
+/// a cluster's name may have as many bytes as a single store's random name.
+bool is_replica(const rpc::MethodList& list);
+
 }  // namespace kv::remote

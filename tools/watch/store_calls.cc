@@ -8,8 +8,20 @@
 #include "common/os/clock.h"
 #include "common/os/process/server_flags.h"
 #include "common/os/process/server_process.h"
+#include "phase2_rpc/standard_methods.h"
+#include "tools/remote/cluster_view.h"
 
 namespace kv::tools {
+namespace {
+
+constexpr const char* list_advice = ": --servers takes one server, or replicas of one cluster";
+
+rpc::CallResult no_answer() {
+  return rpc::failure(rpc::Code::deadline_exceeded, rpc::Executed::maybe,
+                      "no server answered in time");
+}
+
+}  // namespace
 
 void add_store_flags(host::Flags& flags, remote::RemoteFlags& target) {
   remote::add_remote_flags(flags, target);
@@ -40,7 +52,7 @@ class StoreCalls::Attempts {
     constexpr Duration delay_min = std::chrono::milliseconds{100};
     const Duration delay =
         std::min(std::max(delay_min, 2 * store.latency_), plan.timeout / (std::ssize(due_) + 1));
-    for (std::size_t turn = 1; turn < due_.size(); ++turn) {
+    for (std::size_t turn = 1; turn < due_.size() && !plan.asks_all_at_once; ++turn) {
       due_[turn] = now + plan.wait + delay * static_cast<int>(turn);
     }
   }
@@ -57,7 +69,8 @@ class StoreCalls::Attempts {
 
   std::size_t server(std::size_t turn) const { return (first_ + turn) % due_.size(); }
   bool is_over() const {
-    return host::run_now() >= until_ || (open_ == 0 && servers_asked_ == due_.size());
+    return host::run_now() >= until_ || (open_ == 0 && servers_asked_ == due_.size()) ||
+           (plan_.interrupted && plan_.interrupted());
   }
 
   /// Starts the attempts that are due, and waits for an event. Returns those that have ended.
@@ -134,10 +147,15 @@ StoreCalls::StoreCalls(rpc::RpcClient::Options options)
 WatchReply StoreCalls::watch(const WatchRequest& request, const Interrupted& interrupted) {
   WatchRequest at_once = request;
   at_once.wait_ms = 0;
-  return answer_to<WatchReply>({rpc::RpcClient::request_of(rpc::kv_watch, request, {}),
-                                rpc::RpcClient::request_of(rpc::kv_watch, at_once, {}),
-                                std::chrono::milliseconds{request.wait_ms}, answer_timeout,
-                                interrupted});
+  const Interrupted ends = [&] { return !check_list() || (interrupted && interrupted()); };
+  auto reply =
+      answer_to<WatchReply>({rpc::RpcClient::request_of(rpc::kv_watch, request, {}),
+                             rpc::RpcClient::request_of(rpc::kv_watch, at_once, {}),
+                             std::chrono::milliseconds{request.wait_ms}, answer_timeout, ends});
+  if (const Result<> list = check_list(); !list) {
+    return {.status = Status::bad_request, .why = list.error().message};
+  }
+  return reply;
 }
 
 std::vector<Reply> StoreCalls::get_all(std::span<const std::string> keys) {
@@ -145,11 +163,12 @@ std::vector<Reply> StoreCalls::get_all(std::span<const std::string> keys) {
   std::size_t open = keys.size();
   bool has_all = true;
   for (std::size_t i = 0; i < keys.size(); ++i) {
+    const auto on_result = [&, i](rpc::CallResult&& result) {
+      has_all = read_answer(checked(preferred_, std::move(result)), replies[i]) && has_all;
+      --open;
+    };
     clients_[preferred_]->call(rpc::RpcClient::request_of(rpc::kv_get, {keys[i], true}, {}),
-                               answer_timeout, [&, i](const rpc::CallResult& result) {
-                                 has_all = read_answer(result, replies[i]) && has_all;
-                                 --open;
-                               });
+                               answer_timeout, on_result);
   }
   loop_->run_until([&open] { return open == 0; });
   preferred_ = (preferred_ + (has_all ? 0 : 1)) % clients_.size();
@@ -157,18 +176,76 @@ std::vector<Reply> StoreCalls::get_all(std::span<const std::string> keys) {
 }
 
 void StoreCalls::ask_servers(const Plan& plan, const Accept& accept) {
+  if (clients_.size() > 1 && !identity_) {
+    if (const auto failure = identify(plan.timeout, plan.interrupted)) {
+      accept(*failure);
+      return;
+    }
+  }
   Attempts attempts{*this, plan, host::run_now()};
-  while (!attempts.is_over() && !(plan.interrupted && plan.interrupted())) {
-    for (const Attempts::Ended& ended : attempts.run()) {
-      if (accept(ended.result)) {
+  while (!attempts.is_over()) {
+    for (Attempts::Ended& ended : attempts.run()) {
+      if (accept(checked(attempts.server(ended.turn), std::move(ended.result)))) {
         preferred_ = attempts.server(ended.turn);
         latency_ = plan.wait == Duration{} ? host::run_now() - ended.sent : latency_;
         return;
       }
     }
   }
-  accept(rpc::failure(rpc::Code::deadline_exceeded, rpc::Executed::maybe,
-                      "no server answered in time"));
+  accept(no_answer());
+}
+
+/// The first answer is enough, so a silent server costs no time. The other servers are dialled too,
+/// and their hellos arrive during the next calls.
+std::optional<rpc::CallResult> StoreCalls::identify(Duration timeout,
+                                                    const Interrupted& interrupted) {
+  const rpc::Request request = rpc::RpcClient::request_of(rpc::server_methods, {}, {});
+  const Plan plan{request, request, Duration{}, timeout, interrupted, true};
+  rpc::CallResult failure = no_answer();
+  for (Attempts attempts{*this, plan, host::run_now()}; !attempts.is_over();) {
+    for (const Attempts::Ended& ended : attempts.run()) {
+      if (const auto list = rpc::RpcClient::read<rpc::MethodList>(ended.result).answer) {
+        const std::size_t server = attempts.server(ended.turn);
+        identity_ = Identity{server, remote::is_replica(*list), clients_[server]->server_memory()};
+        return std::nullopt;
+      }
+      if (status_of(ended.result.code) == Status::bad_request) {
+        failure = ended.result;
+      }
+    }
+  }
+  return failure;
+}
+
+Result<> StoreCalls::check_server(std::size_t server) const {
+  if (!identity_) {
+    return {};
+  }
+  if (!identity_->is_replica) {
+    return Error{to_text(servers_[identity_->server]) + " is a single store" + list_advice};
+  }
+  const Bytes& memory = clients_[server]->server_memory();
+  if (!memory.empty() && memory != identity_->memory) {
+    return Error{to_text(servers_[server]) + " is no replica of the cluster '" + identity_->memory +
+                 "'" + list_advice};
+  }
+  return {};
+}
+
+Result<> StoreCalls::check_list() const {
+  for (std::size_t server = 0; server < clients_.size(); ++server) {
+    if (Result<> same = check_server(server); !same) {
+      return same;
+    }
+  }
+  return {};
+}
+
+rpc::CallResult StoreCalls::checked(std::size_t server, rpc::CallResult result) const {
+  if (const Result<> same = check_server(server); !same) {
+    return rpc::failure(rpc::Code::unavailable, rpc::Executed::maybe, same.error().message);
+  }
+  return result;
 }
 
 /// Each write has an ID without a sequence, so no session can expire between two writes.

@@ -3,12 +3,17 @@
 // A call goes to the server that gave the last answer. If that one fails or is slow, the call also
 // goes to the next ones. All these attempts stay open, and the first answer counts. The attempts
 // of a write have one ID, so the store executes it once.
+//
+// That needs one store behind all servers. So before the first call to a list of servers, one of
+// them must say that it is a replica. From then on, an answer counts only if its server's hello
+// names the same cluster (rpc::feature_memory).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -47,11 +52,15 @@ class StoreCalls {
         rpc::RpcClient::request_of(method, ask, metadata_for(method.safety));
     return answer_to<Answer>({request, request, Duration{}, timeout, interrupted});
   }
-  /// Only the first server may wait for a change.
+  /// Only the first server may wait for a change. It ends as `bad_request` if check_list() fails.
   WatchReply watch(const WatchRequest& request, const Interrupted& interrupted = {});
   /// Reads the keys with their revisions in one round trip, at one server. If a read fails, the
   /// next call begins at another server.
   std::vector<Reply> get_all(std::span<const std::string> keys);
+
+  /// Fails if the calls so far have shown that the servers are not replicas of one cluster. Calls
+  /// to the cluster that answered first still work, so that a holder can keep and release its lock.
+  Result<> check_list() const;
 
   /// How many connections it has made. While this stays the same, no server has restarted.
   std::uint64_t connections() const;
@@ -63,6 +72,13 @@ class StoreCalls {
     Duration wait;  // of the first attempt, before `timeout` begins
     Duration timeout;
     const Interrupted& interrupted;
+    bool asks_all_at_once = false;
+  };
+  /// The server of a list that first said what it is.
+  struct Identity {
+    std::size_t server = 0;
+    bool is_replica = false;
+    Bytes memory;  // from its hello; that of a replica is the cluster's name
   };
   class Attempts;
   /// Takes the result of an attempt. Returns whether that ends the call.
@@ -93,6 +109,12 @@ class StoreCalls {
     return answer.status != Status::unavailable;
   }
   void ask_servers(const Plan& plan, const Accept& accept);
+  /// Sets identity_, or returns why no server has answered.
+  std::optional<rpc::CallResult> identify(Duration timeout, const Interrupted& interrupted);
+  /// Fails if the server's last hello named another store than identity_.
+  Result<> check_server(std::size_t server) const;
+  /// Returns `result`, or a failure if it comes from another store.
+  rpc::CallResult checked(std::size_t server, rpc::CallResult result) const;
   rpc::Metadata metadata_for(rpc::Safety safety);
   static Status status_of(rpc::Code code);
   std::string why_of(const rpc::CallResult& result) const;
@@ -100,6 +122,7 @@ class StoreCalls {
   std::vector<host::Endpoint> servers_;
   std::shared_ptr<rpc::RpcLoop> loop_;
   std::vector<std::unique_ptr<rpc::RpcClient>> clients_;  // one for each server
+  std::optional<Identity> identity_;                      // only for two or more servers
   std::size_t preferred_ = 0;
   Duration latency_{};  // of the last answer
   std::string name_;    // in the IDs of writes

@@ -33,6 +33,10 @@ Reply StoreLock::take(Instant until, const std::function<void(const std::string&
   for (Status before = Status::ok;;) {
     Reply reply = try_to_take(until, interrupted);
     reply = reply.status == Status::ok ? confirm(std::move(reply)) : reply;
+    if (const Result<> list = store_.check_list(); !list) {
+      may_hold_ = may_hold_ || reply.status == Status::ok;
+      reply = {.status = Status::bad_request, .why = list.error().message};
+    }
     if (reply.status == Status::ok) {
       return reply;
     }
