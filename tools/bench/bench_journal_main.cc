@@ -16,6 +16,7 @@
 #include "common/os/flags.h"
 #include "common/replica/threads/journal.h"
 #include "tools/bench/give_up.h"
+#include "tools/bench/scratch_folder.h"
 
 namespace {
 
@@ -171,17 +172,17 @@ bool replay(Disk& disk, const std::string& directory, std::size_t record_bytes) 
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::string directory = "build/bench_journal";
+  std::string parent = "build";
   std::uint32_t rounds = 15;
   kv::host::Flags flags{"bench_journal", "the journal beside the bare disk"};
-  flags.add("--dir", directory, "where to write; on the disk that is meant", "DIR");
+  flags.add("--dir", parent, kv::load::scratch_folder_help, "DIR");
   flags.add("--rounds", rounds, {1, 1000}, "of 100 appends each, in turns");
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
   kv::host::SystemDisk disk;
-  std::filesystem::remove_all(directory);
-  must(disk.make_directory(directory), "cannot make the directory");
+  static const kv::load::ScratchFolder scratch{parent, "bench_journal"};
+  const std::string& directory = scratch.path();
   bool good = true;
   {
     BareFile bare{disk, directory + "/bare"};
@@ -197,6 +198,5 @@ int main(int argc, char** argv) {
     good = replay(disk, one, record_bytes) && good;
     std::filesystem::remove_all(one);
   }
-  std::filesystem::remove_all(directory);
   return good ? EXIT_SUCCESS : EXIT_FAILURE;
 }

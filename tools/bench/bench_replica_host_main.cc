@@ -6,7 +6,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
-#include <filesystem>
 #include <functional>
 #include <memory>
 #include <semaphore>
@@ -22,6 +21,7 @@
 #include "common/store/store.h"
 #include "common/wire/fields.h"
 #include "tools/bench/give_up.h"
+#include "tools/bench/scratch_folder.h"
 
 namespace {
 
@@ -174,16 +174,16 @@ class Bench {
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::string directory = "build/bench_replica_host";
+  std::string parent = "build";
   std::uint64_t items = 1'000'000;
   host::Flags flags{"bench_replica_host", "snapshots and restarts with many items"};
-  flags.add("--dir", directory, "where to write; on the disk that is meant", "DIR");
+  flags.add("--dir", parent, load::scratch_folder_help, "DIR");
   flags.add("--items", items, {1000, 100'000'000}, "of 64 bytes each");
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  std::filesystem::remove_all(directory);
-  Bench bench{directory, items};
+  static const load::ScratchFolder scratch{parent, "bench_replica_host"};
+  Bench bench{scratch.path(), items};
   bench.start();
   const auto begin = Clock::now();
   std::uint64_t next = 0;
@@ -203,6 +203,5 @@ int main(int argc, char** argv) {
   fmt::print("restart       {:.2f} s  {}\n", restart,
              restart < restart_bar_s ? "good" : "OVER 2 s");
   bench.stop();
-  std::filesystem::remove_all(directory);
   return quick && restart < restart_bar_s ? EXIT_SUCCESS : EXIT_FAILURE;
 }
