@@ -79,7 +79,8 @@ def test_the_cost_of_a_write_is_unknown_if_many_writes_are_in_no_log(box, paxos,
 
 
 def test_a_real_server_shows_the_cost_of_a_write_unless_redis_clients_wrote_too(box):
-    Run(box, "phase5_raft", 5).history([(50, "get", "not_found", 1)])  # makes the run count as a load
+    box.write("logs/phase5_raft/history.jsonl",  # makes the run count as a load
+              '{"op":"get","key":"k","call":1,"return":2,"result":"not_found"}\n')
     for by_redis, messages in (0, 0), (3, None):
         server = start_server(box, 5, "--resp", "0", log=None, data=None)
         box.run(box.program("tcp_client"), server.host("tcp"), server.ports["tcp"], "--no-demo",

@@ -1,6 +1,7 @@
 #include "tools/logs/compare/client_join.h"
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <optional>
 #include <ranges>
@@ -20,6 +21,13 @@ constexpr Micros life_slack_us = 100'000;
 /// Returns the client's part of an operation ID: "c7" for "c7.12".
 std::string_view client_in_id(std::string_view id) {
   return id.substr(0, id.rfind('.'));
+}
+
+std::optional<std::int64_t> json_number_in(std::string_view line, std::string_view name) {
+  const std::string_view text = json_behind(line, name);
+  std::int64_t number = 0;
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
+  return read.ec == std::errc{} ? std::optional{number} : std::nullopt;
 }
 
 /// Appends to `addresses` each HOST:PORT in a text such as "tcp a:1,b:2".
@@ -71,7 +79,7 @@ bool may_run_at(const ServerLife& life, Micros at) {
 // --- clients -------------------------------------------------------------------------------------
 
 void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
-  files_.push_back({.path = path, .folder = folder});
+  files_.push_back({.path = path, .folder = folder, .wall_ns = {}});
   File& file = files_.back();
   TimeReader time;
   std::size_t history_lines = 0;
@@ -95,6 +103,11 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
 }
 
 void ClientJoin::history_line(std::string_view line, std::size_t number) {
+  File& file = files_.back();
+  file.last_call_ns = std::max(file.last_call_ns, json_number_in(line, R"("call")").value_or(0));
+  if (number == 0) {
+    file.wall_ns = json_number_in(line, R"("wall_ns")");
+  }
   const std::string_view id = json_text_in(line, R"("id")");
   if (number < history_ids_max) {
     operation_of(id, 0, none);

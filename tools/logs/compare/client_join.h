@@ -51,6 +51,8 @@ class ClientJoin {
     std::uint32_t folder = 0;
     bool has_servers = false;
     bool is_history = false;
+    std::int64_t last_call_ns = 0;        // of a history, by its own clock
+    std::optional<std::int64_t> wall_ns;  // the wall-clock time at which that clock is 0
   };
   struct Operation {
     std::uint64_t id = 0;  // the hash of the operation's ID

@@ -388,7 +388,13 @@ void RunFinder::share_histories() {
     if (!history.is_history || history.has_servers || home.kind == Kind::aside) {
       continue;
     }
-    const std::uint32_t at_home = home.runs.empty() ? no_run : home.runs.front();
+    // A new run leaves a person's history in the folder, and its store lacks those writes.
+    const bool is_older = !runs.contains(file) && history.wall_ns && home.first_start &&
+                          *history.wall_ns / 1000 + history.last_call_ns / 1000 < *home.first_start;
+    if (is_older && !home.runs.empty()) {
+      found_.notes.push_back(history.path + " is left out: it ended before these servers started");
+    }
+    const std::uint32_t at_home = home.runs.empty() || is_older ? no_run : home.runs.front();
     const std::uint32_t run = runs.contains(file) ? runs[file] : at_home;
     for (const std::uint32_t other : home.runs) {
       if (other != run) {
