@@ -4,8 +4,10 @@ import subprocess
 
 import pytest
 
-from harness.by_hand import Run
+from harness.by_hand import FOLDERS, Run
 from harness.logs import Log
+
+REQUEST = "2026-01-01T00:00:00.000000Z info phase=1 event=request op=a.1\n"
 
 
 def client(box, run, line, *flags, transport="tcp"):
@@ -99,9 +101,54 @@ def test_a_mistyped_flag_leaves_both_earlier_runs_where_they_were(box):
     assert folders_with(box, "first") + folders_with(box, "second") == ["before/phase1_sockets", "phase1_sockets"]
 
 
-@pytest.mark.parametrize("level, used_by", [("warn", None), ("info", "server-1.log")])
-def test_a_start_counts_as_used_if_it_logs_no_requests_or_another_server_has_logged_there(box, level, used_by):
+@pytest.mark.parametrize("level, used_by", [("warn", None), ("info", "logs/server-1.log")])
+def test_a_start_counts_as_used_if_it_logs_no_requests_or_its_log_has_one(box, level, used_by):
     Run(box, 1, "--log-level", level).process.stop()
     if used_by:
-        box.write(f"logs/phase1_sockets/{used_by}", "2026-01-01T00:00:00.000000Z info phase=1 event=request op=a.1\n")
+        box.write(f"logs/phase1_sockets/{used_by}", REQUEST)
     assert "is in logs/before/phase1_sockets now" in Run(box, 1).terminal.text
+
+
+def test_a_start_stays_idle_beside_the_requests_of_another_server_and_of_a_kept_log(box):
+    Run(box, 1).process.stop()
+    for name in "server-1.log", "logs/kept.log":
+        box.write(f"logs/phase1_sockets/{name}", REQUEST)
+    assert "is in logs/before/phase1_sockets-idle now" in Run(box, 1).terminal.text
+
+
+@pytest.mark.parametrize("phase, flags", [(1, ()), (5, ("--fresh", "--replicas", 1))])
+def test_runs_move_and_delete_only_their_own_files(box, phase, flags):
+    name = FOLDERS[phase]
+    mine = [box.write(f"logs/{folder}/{file}", "mine\n")
+            for folder in (name, f"before/{name}", f"before/{name}-older", f"before/{name}-idle")
+            for file in ("answers.md", "server.txt.1", "script.txt", "server-1.log", "hand_in/server.txt",
+                         "logs/notes.txt", "data/times.csv", "data/node1.copy/journal")]
+    for key in "first", "second":
+        used_run(box, key, phase, *flags)
+    box.quintet("run", "--phase", phase, "--base-port", 0, *flags, "--log-levl", "debug", status=2)
+    Run(box, phase, *flags).process.stop()
+    used_run(box, "third", phase, *flags)
+
+    assert [path.read_text() for path in mine] == ["mine\n"] * len(mine)
+    assert [folders_with(box, key) for key in ("first", "second", "third")] == [[], [f"before/{name}"], [name]]
+    others = {path for path in box.folder.glob("logs/before/*-*/**/*") if path.is_file()}
+    assert others <= set(mine), "the runs that were replaced are gone"
+
+
+def test_server_txt_has_nothing_of_a_log_that_was_kept_from_an_earlier_run(box):
+    used_run(box, "first")
+    logs = box / "logs/phase1_sockets/logs"
+    (logs / "server-1.log").rename(logs / "kept.log")
+    used_run(box, "second")
+    text = (logs.parent / "server.txt").read_text()
+    assert "second" in text and "first" not in text and (logs / "kept.log").exists()
+
+
+def test_the_comparison_leaves_out_a_history_that_was_kept_from_an_earlier_run(box):
+    for name in "first", "second":
+        run = Run(box, 1)
+        box.quintet("bench", "--target", f"line://{run.nodes[1].addresses['tcp']}", "--rate", 200, "--seconds", 0.5,
+                    "--keys", 2, "--history", run.folder / f"{name}.jsonl")
+        run.process.stop()
+    compared = " ".join(box.quintet("compare", "logs").out.split())
+    assert "first.jsonl is left out" in compared and "second.jsonl" not in compared, compared

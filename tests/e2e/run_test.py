@@ -212,11 +212,10 @@ def test_a_wrong_flag_of_the_server_points_to_the_servers_help(box):
     assert "phase1_server --help" in box.quintet("run", "--phase", 1, "--base-port", 0, "--threads", 0, status=2).err
 
 
-def test_a_run_moves_the_demos_files_and_keeps_its_data_until_a_fresh_start(box):
-    folder, moved = box / "logs/phase4_paxos", box / "logs/before/phase4_paxos/history.jsonl"
-    (folder / "data").mkdir(parents=True)
-    for name in "history.jsonl", "server-1.log":
-        (folder / name).touch()
+def test_a_run_moves_another_clusters_files_and_keeps_its_data_until_a_fresh_start(box):
+    folder, moved = box / "logs/phase4_paxos", box / "logs/before/phase4_paxos/data/node1"
+    (folder / "data/node1").mkdir(parents=True)
+    (folder / "server-1.log").touch()
     run = start(box, *PAXOS, "--seed", 1)
     assert moved.exists()
     assert (folder / "server-1.log").exists(), "the log of a replica that was started directly stays"
@@ -244,9 +243,9 @@ def test_phase_2_suggests_rpc_first_and_uses_the_pool_unless_flags_say_otherwise
     Log(box / "logs/phase2_rpc/logs/server-1.log").shows(f"event=started .*{started}")
 
 
-def test_phase_1_moves_an_earlier_servers_log_and_leaves_the_clients(box):
+def test_phase_1_leaves_the_logs_of_another_server_and_of_the_clients(box):
     for name in "tcp_client.log", "server-1.log":
         box.write(f"logs/phase1_sockets/{name}", "")
     start(box, "--phase", 1)
     assert (box / "logs/phase1_sockets/tcp_client.log").exists(), "it has other phases' operations too"
-    assert (box / "logs/before/phase1_sockets/server-1.log").exists()
+    assert (box / "logs/phase1_sockets/server-1.log").exists() and not (box / "logs/before").exists()

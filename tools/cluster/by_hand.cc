@@ -11,18 +11,18 @@
 #include "common/core/text/shell_word.h"
 #include "common/os/process/standard_output.h"
 #include "common/os/sockets/certificate_check.h"
+#include "common/wire/log_events.h"
 #include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
+#include "tools/cluster/run_files.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::cluster {
 namespace {
 
 using Path = std::filesystem::path;
-
-/// An empty file. `quintet cluster --dir` may use the same folders, and its runs lack it.
-constexpr std::string_view by_hand_mark = "by_hand";
 
 /// The opening lists so many nodes.
 constexpr std::size_t node_rows_max = 5;
@@ -45,14 +45,16 @@ Path before_of(const Path& folder, std::string_view ending = "") {
 
 /// Diskless acceptors that have all stopped can't recover.
 bool has_lasting_data(const Plan& plan) {
+  bool has_data = false;
   for (std::uint32_t node = 1; node <= replicas_max; ++node) {
     std::string choices;
     std::getline(std::ifstream{data_folder(plan, {node}) + "/choices"}, choices);
     if (choices == "--acceptor diskless") {
       return false;
     }
+    has_data = has_data || std::filesystem::exists(data_folder(plan, {node}));
   }
-  return std::filesystem::exists(plan.dir + "/data");
+  return has_data;
 }
 
 std::vector<std::string> running_under(const Path& root) {
@@ -67,26 +69,28 @@ std::vector<std::string> running_under(const Path& root) {
   return folders;
 }
 
-/// Clients log into the folders of phases 1 and 2, whichever phase they talk to. A replica that was
-/// started directly logs into its phase's folder, and has its data elsewhere. These logs stay.
-bool belongs_to_the_run(const Plan& plan, const std::string& name) {
-  if (has_peers(plan.phase) && name.starts_with("server-")) {
+/// Whether no client has used the run in the folder. The mark alone is no proof, because it is
+/// removed only a moment after the first request.
+bool is_idle_run(const Path& folder) {
+  if (!std::filesystem::exists(folder / idle_mark)) {
     return false;
   }
-  if (!has_peers(plan.phase) && name.contains("_client.log")) {
-    return false;
+  std::vector<std::string> files;
+  for (const Path& name : run_files_in(folder)) {
+    files.push_back(folder / name);
   }
-  return name != control_socket_name;
+  bool is_idle = true;
+  const auto take = [&is_idle](std::int64_t /*at*/, std::string_view line) {
+    is_idle = is_idle && logs::find_field(logs::fields_of(line), "event") !=
+                             wire::event_name(wire::Event::request);
+  };
+  return logs::read_timed_lines(logs::logs_among(files), take) && is_idle;
 }
 
-std::vector<Path> files_of_the_run(const Plan& plan, const Path& folder) {
-  std::vector<Path> files;
-  for (const auto& entry : std::filesystem::directory_iterator{folder}) {
-    if (belongs_to_the_run(plan, entry.path().filename())) {
-      files.push_back(entry.path());
-    }
-  }
-  return files;
+/// Throws std::filesystem::filesystem_error.
+void remove_earlier_run(const Path& folder) {
+  remove_run_files(folder);
+  remove_if_empty(folder);
 }
 
 Error error_of(const std::filesystem::filesystem_error& failure) {
@@ -96,20 +100,16 @@ Error error_of(const std::filesystem::filesystem_error& failure) {
 /// Returns where the files are now. Throws std::filesystem::filesystem_error.
 std::string move_earlier_run(const Plan& plan) {
   const Path folder = plan.dir;
-  const std::vector<Path> files = files_of_the_run(plan, folder);
-  if (files.empty()) {
+  if (run_files_in(folder).empty()) {
     return {};
   }
-  const bool is_idle = logs::is_idle_run(folder);
+  const bool is_idle = is_idle_run(folder);
   const Path before = before_of(folder, is_idle ? "-idle" : "");
-  std::filesystem::remove_all(is_idle ? before : before_of(folder, "-older"));
-  if (std::filesystem::exists(before)) {
-    std::filesystem::rename(before, before_of(folder, "-older"));
+  remove_earlier_run(is_idle ? before : before_of(folder, "-older"));
+  if (!is_idle) {
+    move_run_files(before, before_of(folder, "-older"));
   }
-  std::filesystem::create_directories(before);
-  for (const Path& file : files) {
-    std::filesystem::rename(file, before / file.filename());
-  }
+  move_run_files(folder, before);
   return before;
 }
 
@@ -201,7 +201,7 @@ Result<FolderState> prepare_folder(const Plan& plan, bool fresh) {
     // At these levels the servers log no requests, so each start counts as used.
     const std::string level = server_flag_of(plan, "--log-level");
     const Result<> marked =
-        level == "warn" || level == "error" ? Result<>{} : put_mark(plan.dir, logs::idle_mark);
+        level == "warn" || level == "error" ? Result<>{} : put_mark(plan.dir, idle_mark);
     return marked ? Result<FolderState>{folder} : marked.error();
   } catch (const std::filesystem::filesystem_error& failure) {
     return error_of(failure);
@@ -210,9 +210,9 @@ Result<FolderState> prepare_folder(const Plan& plan, bool fresh) {
 
 Result<> mark_as_used(const std::string& dir) {
   try {
-    std::filesystem::remove(Path{dir} / logs::idle_mark);
-    std::filesystem::remove_all(before_of(dir, "-older"));
-    std::filesystem::remove_all(before_of(dir, "-idle"));
+    std::filesystem::remove(Path{dir} / idle_mark);
+    remove_earlier_run(before_of(dir, "-older"));
+    remove_earlier_run(before_of(dir, "-idle"));
     return {};
   } catch (const std::filesystem::filesystem_error& failure) {
     return error_of(failure);
@@ -224,18 +224,15 @@ Result<> restore_folder(const Plan& plan, const FolderState& folder) {
     return {};
   }
   try {
-    for (const Path& file : files_of_the_run(plan, plan.dir)) {
-      std::filesystem::remove_all(file);
-    }
+    remove_run_files(plan.dir);
     if (!folder.moved_to.empty()) {
-      for (const Path& file : files_of_the_run(plan, folder.moved_to)) {
-        std::filesystem::rename(file, plan.dir / file.filename());
-      }
-      std::filesystem::remove(folder.moved_to);
+      move_run_files(folder.moved_to, plan.dir);
+      remove_if_empty(folder.moved_to);
     }
-    const Path older = before_of(plan.dir, "-older");
-    if (folder.moved_to == before_of(plan.dir) && std::filesystem::exists(older)) {
-      std::filesystem::rename(older, folder.moved_to);
+    if (folder.moved_to == before_of(plan.dir)) {
+      const Path older = before_of(plan.dir, "-older");
+      move_run_files(older, folder.moved_to);
+      remove_if_empty(older);
     }
     return {};
   } catch (const std::filesystem::filesystem_error& failure) {

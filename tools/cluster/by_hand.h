@@ -15,9 +15,6 @@ namespace kv::cluster {
 /// every other second, and a majority is down for 0.2 % of the time.
 inline constexpr std::string_view acceptor_failures = "acceptor=8s:500ms";
 
-/// In the run's folder: the lines of its clients.
-inline constexpr std::string_view client_log_name = "client.log";
-
 /// Whether diskless acceptors run without --fail. AcceptorFailures then takes its place.
 bool is_diskless_without_fail(const Plan& plan);
 
@@ -36,7 +33,7 @@ struct FolderState {
 /// A run lasts as long as its data. So replicas continue the last run by hand, unless `fresh` is
 /// set or its acceptors were diskless. The files of any other run move to before/PHASE beside the
 /// folder, or to before/PHASE-idle if it had no operation. What was in before/PHASE waits in
-/// before/PHASE-older. The folder must exist.
+/// before/PHASE-older. Files that no run has made stay where they are. The folder must exist.
 Result<FolderState> prepare_folder(const Plan& plan, bool fresh);
 
 /// Call it at the run's first operation. Only then does before/PHASE-older go.

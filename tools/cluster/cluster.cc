@@ -19,11 +19,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// The members, if they have changed: `founders 3`, then `1 founder`, `4 joined` ….
-std::string members_file(const Plan& plan) {
-  return plan.dir + "/members";
-}
-
 Result<> result_for(const std::string& path, std::error_code failure) {
   if (failure) {
     return Error{path + ": " + failure.message(), failure};
@@ -38,16 +33,17 @@ Result<> make_folder(const std::string& path) {
 }
 
 /// Renames a data folder, because it may hold the only right copy of the data.
-Result<> set_aside(const std::string& folder) {
+Result<> set_aside(const Plan& plan, NodeId node) {
+  const std::string folder = data_folder(plan, node);
   std::error_code failure;
   if (!fs::exists(folder, failure)) {  // as after the loss of a disk
     return result_for(folder, failure);
   }
-  std::string kept = folder + ".left";
-  for (int number = 2; fs::exists(fs::symlink_status(kept, failure)); ++number) {
-    kept = folder + ".left." + std::to_string(number);
+  int count = 1;
+  while (fs::exists(fs::symlink_status(left_data_folder(plan, node, count), failure))) {
+    ++count;
   }
-  fs::rename(folder, kept, failure);
+  fs::rename(folder, left_data_folder(plan, node, count), failure);
   return result_for(folder, failure);
 }
 
@@ -468,7 +464,7 @@ void Cluster::seat(NodeId node, Done done) {
   here.is_new = true;
   write_members_file();
   const std::string folder = data_folder(plan(), node);
-  const Result<> cleared = set_aside(folder);  // leave() may have failed to rename it
+  const Result<> cleared = set_aside(plan(), node);  // leave() may have failed to rename it
   if (const Result<> made = cleared ? make_folder(folder) : cleared; !made) {
     here.member = false;
     return done(made);
@@ -491,7 +487,7 @@ void Cluster::leave(NodeId node) {
   here.member = false;
   write_members_file();
   const Done done = std::exchange(here.when_left, {});
-  done(set_aside(data_folder(plan(), node)));
+  done(set_aside(plan(), node));
 }
 
 void Cluster::log_event(Level level, std::string_view fields) {

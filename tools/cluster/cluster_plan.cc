@@ -115,6 +115,14 @@ std::string data_folder(const Plan& plan, NodeId node) {
   return plan.dir + "/data/node" + name_of(node);
 }
 
+std::string left_data_folder(const Plan& plan, NodeId node, int count) {
+  return data_folder(plan, node) + ".left" + (count == 1 ? "" : "." + std::to_string(count));
+}
+
+std::string members_file(const Plan& plan) {
+  return plan.dir + "/members";
+}
+
 Company founders_company(const Plan& plan, bool through_proxy) {
   return {.peers = first_nodes(plan.replicas),
           .routes = first_nodes(through_proxy ? replicas_max : 0)};

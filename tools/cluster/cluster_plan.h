@@ -77,6 +77,10 @@ std::string text_of(NodeId node);
 std::optional<NodeId> node_of(std::string_view text, std::uint32_t most = UINT32_MAX);
 std::string error_file(const Plan& plan, NodeId node);
 std::string data_folder(const Plan& plan, NodeId node);
+/// Keeps the data of a node that has left the cluster, for the first time or for a later `count`.
+std::string left_data_folder(const Plan& plan, NodeId node, int count);
+/// The members, if they have changed: `founders 3`, then `1 founder`, `4 joined` ….
+std::string members_file(const Plan& plan);
 
 /// The port at which `from` reaches the RPC of `to`.
 using PeerPort = std::function<std::uint16_t(NodeId from, NodeId to)>;

@@ -16,6 +16,7 @@
 #include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/run_advice.h"
+#include "tools/cluster/run_files.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/server_text.h"
 
@@ -73,6 +74,23 @@ void print_if_writable(std::string_view text) {
       return;
     }
   }
+}
+
+/// The logs of the cluster and its servers, with their rotated parts. The run's folder can also
+/// have the logs of other servers, and those that a person has kept from earlier runs.
+std::vector<std::string> server_logs_of(const Plan& plan) {
+  namespace fs = std::filesystem;
+  std::vector<std::string> own{cluster_log_file(plan)};
+  for (std::uint32_t node = 1; node <= replicas_max; ++node) {
+    own.push_back(log_file(plan, {node}));
+  }
+  std::error_code unknown;
+  const auto began = fs::last_write_time(fs::path{plan.dir} / by_hand_mark, unknown);
+  std::vector<std::string> files = logs::logs_in(fs::path{own.front()}.parent_path());
+  std::erase_if(files, [&](const std::string& file) {
+    return !std::ranges::contains(own, file) && fs::last_write_time(file, unknown) < began;
+  });
+  return files;
 }
 
 }  // namespace
@@ -233,9 +251,7 @@ Result<> remove_server_text(const Plan& plan) {
 }
 
 Result<> leave_server_text(const Plan& plan) {
-  // The run's folder can also have the logs of other runs' clients, and of other servers.
-  std::vector<std::string> files =
-      logs::logs_in(std::filesystem::path{cluster_log_file(plan)}.parent_path());
+  std::vector<std::string> files = server_logs_of(plan);
   if (std::string clients = fmt::format("{}/{}", plan.dir, client_log_name);
       size_or_zero(clients) > 0) {
     files.push_back(std::move(clients));

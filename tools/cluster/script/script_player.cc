@@ -14,8 +14,8 @@
 #include "common/core/hash.h"
 #include "common/os/process/standard_output.h"
 #include "common/wire/logfmt.h"
-#include "tools/cluster/by_hand.h"
 #include "tools/cluster/own_folder.h"
+#include "tools/cluster/run_files.h"
 
 namespace kv::cluster {
 namespace {

@@ -9,7 +9,6 @@
 #include <tuple>
 
 #include "common/core/text/capitals.h"
-#include "common/wire/log_events.h"
 #include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
@@ -118,18 +117,6 @@ bool is_default_client_log(const std::string& path) {
   const std::string end = file.parent_path().filename() / file.filename();
   return std::ranges::any_of(default_client_logs,
                              [&end](auto log) { return end.starts_with(log); });
-}
-
-bool is_idle_run(const std::string& folder) {
-  std::error_code unknown;
-  bool is_idle = fs::exists(fs::path{folder} / idle_mark, unknown);
-  std::vector<std::string> files = is_idle ? logs_in(folder) : std::vector<std::string>{};
-  std::erase_if(files, is_default_client_log);
-  const auto take = [&is_idle](std::int64_t /*at*/, std::string_view line) {
-    is_idle =
-        is_idle && find_field(fields_of(line), "event") != wire::event_name(wire::Event::request);
-  };
-  return read_timed_lines(files, take) && is_idle;
 }
 
 bool has_history_name(const std::string& path) {

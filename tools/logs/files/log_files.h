@@ -15,9 +15,6 @@ inline constexpr std::array<std::string_view, 3> default_client_logs{
 /// The name of the folder that keeps earlier runs. When a phase is run again, its previous logs are
 /// moved into this folder, which lies beside the folders of the runs.
 inline constexpr std::string_view before_folder = "before";
-/// The name of an empty marker file. The log folder of a manually started run contains this file
-/// until a client sends the first operation.
-inline constexpr std::string_view idle_mark = "idle";
 
 /// A file or folder that cannot be read.
 struct MissedFile {
@@ -40,11 +37,6 @@ Files files_in(const std::string& folder, Depth depth = Depth::any);
 /// Lists the readable logs in the folder and in all its sub-folders. Histories are left out.
 std::vector<std::string> logs_in(const std::string& folder);
 std::vector<std::string> logs_among(std::vector<std::string> files);
-
-/// Whether this folder holds a manually started run that no client has used. The `idle_mark` file
-/// alone is not proof: the file is removed only a moment after the first request, and other servers
-/// can log into the folder too. So this function also searches the logs for a request.
-bool is_idle_run(const std::string& folder);
 
 /// Whether the path names one of `default_client_logs`, or a rotated part of one.
 bool is_default_client_log(const std::string& path);
