@@ -211,3 +211,11 @@ def test_wrong_arguments_are_refused_with_one_line(box, flags, program, words):
     box.write("long.scn", LONG_SCENARIO)
     judged(box, program, 2, f"^quintet judge: [^\n]*{words}[^\n]*\n$", *flags)
     assert (box / "data").exists()
+
+
+def test_a_run_deletes_only_the_files_of_the_last_run(box):
+    judged(box, ["false"], 2, "crashed")
+    old = box.write("logs/judge/data/n0/journal", "")
+    mine = [box.write(f"logs/judge/{name}", "") for name in ("notes.md", "data/n0.copy/journal")]
+    judged(box, ["false"], 2, "crashed")
+    assert all(path.exists() for path in mine) and not old.exists()

@@ -41,6 +41,26 @@ std::vector<std::string> folders_to_compare(const fs::path& dir) {
   return folders;
 }
 
+/// Deletes only the names that a run makes, since people keep notes and copies beside them.
+Result<> remove_last_run(const fs::path& dir) {
+  std::vector<std::string> names{"cluster.log", "history.jsonl", "messages.txt", "report.html",
+                                 "report.txt"};
+  names.emplace_back(logs::proof_steps_file);
+  names.emplace_back(Programs::bad_line_file);
+  names.emplace_back(results_file);
+  for (std::uint32_t node = 0; node < sim::nodes_max; ++node) {
+    names.push_back("n" + std::to_string(node) + ".err");
+    names.push_back("data/n" + std::to_string(node));
+  }
+  for (const std::string& name : names) {
+    std::error_code failure;
+    if (fs::remove_all(dir / name, failure); failure) {
+      return Error{(dir / name).string() + ": " + failure.message()};
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<host::Descriptor> claim_folder(const fs::path& dir) {
@@ -62,18 +82,8 @@ Result<host::Descriptor> claim_folder(const fs::path& dir) {
                      ? "another judge runs in " + dir.string() + ": give another --dir"
                      : dir.string() + ": " + error.message()};
   }
-  std::vector<std::string> names{"data",          "cluster.log",
-                                 "history.jsonl", "messages.txt",
-                                 "report.html",   std::string{logs::proof_steps_file}};
-  names.emplace_back(Programs::bad_line_file);
-  names.insert(names.end(), {"report.txt", results_file});
-  for (std::uint32_t node = 0; node < sim::nodes_max; ++node) {
-    names.push_back("n" + std::to_string(node) + ".err");
-  }
-  for (const std::string& name : names) {
-    if (fs::remove_all(dir / name, failure); failure) {
-      return Error{(dir / name).string() + ": " + failure.message()};
-    }
+  if (const Result<> removed = remove_last_run(dir); !removed) {
+    return removed.error();
   }
   return lock;
 }
