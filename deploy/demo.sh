@@ -4,6 +4,8 @@
 set -euo pipefail
 # shellcheck source=deploy/settings.sh
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
+# shellcheck source=tools/logs/run_files.sh
+. "$root/tools/logs/run_files.sh"
 
 [ $# -eq 0 ] || fail "this script takes no arguments"
 mode=$(mode)
@@ -17,7 +19,8 @@ trap 'engine rm -f "$container" >/dev/null; return_to_owner "$root/logs"' EXIT
 status=0
 engine start --attach "$container" || status=$?
 [ "$status" -eq 0 ] || logs=$root/logs/before/failed_container  # the last report stays
-rm -rf "$logs"
+remove_demo "$logs/demo"
+rm -f "$logs/report.html"
 mkdir -p "$logs"
 engine cp "$container:/src/logs/container/." "$logs" || fail "the demo has left no logs"
 [ "$status" -eq 0 ] || fail "the demo failed; its logs are in $logs"

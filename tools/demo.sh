@@ -1,14 +1,16 @@
 #!/bin/bash
 # Runs every phase that is built, with its clients, the same load, and crashes. Then it
 # compares their logs. Everything that it started ends with it. Exits with 0 only if everything
-# succeeded. Its logs replace those of the last demo, in logs/demo. It removes the data of its
-# replicas. `make demo` builds the programs and calls it.
+# succeeded. Its logs replace those of the last demo, in logs/demo, and other files stay there.
+# It removes the data of its replicas. `make demo` builds the programs and calls it.
 #
 # Settings and their defaults: QUINTET_LOGS (logs), QUINTET_DEMO_PHASES (1 2 3 4 5; etcd can follow),
 # QUINTET_DEMO_SECONDS (11), QUINTET_DEMO_SCENARIO (tests/scenarios/demo.scn). Unless one of these two
 # is set, phases 1 and 2 run for 4 s around the crash of their server.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+# shellcheck source=tools/logs/run_files.sh
+. tools/logs/run_files.sh
 bin=${QUINTET_BIN:-build/bin}
 report=${QUINTET_LOGS:-logs}/report.html
 logs=${QUINTET_LOGS:-logs}/demo
@@ -22,11 +24,11 @@ etcd=6  # its place among the phases
 
 scratch=$(mktemp -d)
 children=()
-own_data=  # the data folder of the cluster that runs
+running=  # the folder of the cluster that runs
 
 remove_own_data() {
-  [ -z "$own_data" ] || rm -rf "$own_data"
-  own_data=
+  [ -z "$running" ] || remove_data "$running"
+  running=
 }
 
 cleanup() {
@@ -49,14 +51,13 @@ fail() {
 }
 
 # start_cluster PHASE FOLDER [FLAG…]: leaves its addresses in $addresses and its process in $cluster.
-# FOLDER is new, so all data in it is the demo's.
 start_cluster() {
   local fifo=$scratch/cluster line which=(--phase "$1")
   [ "$1" -ne "$etcd" ] || which=(--engine etcd)
   [ "$1" -ne 2 ] || which+=(--handlers pool --threads "$(($(nproc) < 2 ? 2 : $(nproc)))")
   rm -f "$fifo"
   mkfifo "$fifo"
-  own_data=$2/data
+  running=$2
   "$bin/quintet" cluster "${which[@]}" --dir "${@:2}" --base-port 0 >"$fifo" </dev/null &
   cluster=$!
   children+=("$cluster")
@@ -224,7 +225,10 @@ for folder in "$logs"/* "$logs"/close_up/*; do
   ! "$bin/quintet" ctl --dir "$folder" status >/dev/null 2>&1 ||
     fail "a cluster runs in $folder: wait for the other demo, or stop it with Ctrl-C in its terminal"
 done
-rm -rf "$logs"
+remove_demo "$logs"
+# The comparison reads every log and history in the folder. Those that are left may have a user's values.
+users_log=$([ ! -d "$logs" ] ||
+  find -H "$logs" \( -type l -o -type f \( -iname '*.log*' -o -iname '*.jsonl*' \) \) -print -quit)
 played=0
 for phase in ${phases/etcd/$etcd}; do
   if [ -x "$bin/phase${phase}_server" ] || [ "$phase" -eq "$etcd" ]; then
@@ -241,4 +245,9 @@ fi
 if [ -e build/playground.html ]; then
   link="<p><a href=\"$PWD/build/playground.html\">Break phases 3 to 5 yourself</a></p>"
   sed -i "s|^<div class=\"cards\".*|&$link|" "$report"
+fi
+if [ -z "$users_log" ]; then
+  chmod a+r "$report"  # it has only the demo's values, and after `sudo make demo` its owner is root
+else
+  echo "Only its owner can read the report, because it may quote $users_log."
 fi

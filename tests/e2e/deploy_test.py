@@ -228,7 +228,17 @@ def test_each_deployment_cleans_up_by_its_own_label(box, deployment):
     assert len({line for line in Log(box / "docker.log").lines if line.startswith("ps ")}) == 3
 
 
-@pytest.mark.parametrize("name", ["demo.sh", "deploy.sh", "engine.sh", "run_client.sh", "settings.sh"])
+def test_the_demo_in_a_container_replaces_only_the_files_of_the_last_one(box, deployment):
+    for folder in "deploy", "tools":
+        shutil.copytree(ROOT / folder, box / folder, ignore=shutil.ignore_patterns("secrets", "*.cc", "*.h"))
+    old = [box.write(f"logs/container/{name}", "") for name in ("report.html", "demo/phase5_raft/history.jsonl")]
+    mine = [box.write(f"logs/container/{name}", "") for name in ("notes.md", "demo/phase5_raft/answers.md")]
+    deployment.run(box / "deploy/demo.sh", QUINTET_MODE="docker", **deployment.with_docker(DOCKER))
+    assert all(path.exists() for path in mine) and not any(path.exists() for path in old)
+
+
+@pytest.mark.parametrize("name", ["demo.sh", "deploy.sh", "engine.sh", "run_client.sh", "settings.sh",
+                                  "../tools/logs/run_files.sh"])
 def test_the_scripts_avoid_what_macos_is_known_to_lack(name):
     lacking = r"\$\{\w+(\^|,|@)|=\(\)|mapfile|readarray|(declare|local) -[An]|realpath|readlink -|stat -|sed -i"
     assert not re.search(lacking, (ROOT / "deploy" / name).read_text())

@@ -86,6 +86,21 @@ def test_each_phase_prints_one_line_while_it_plays_and_the_logs_give_the_table_a
         "script", "-qec", " ".join(compare_script("1")), "/dev/null", timeout_s=PLAY_TIMEOUT_S).out
 
 
+def test_a_script_replaces_the_last_scripts_files_and_no_others(box, compare_script):
+    box.run(*compare_script("2 1"), timeout_s=PLAY_TIMEOUT_S)
+    mine = [box.write(f"logs/script/{name}", "GET b\n") for name in (
+        "phase1_sockets/mine.txt", "phase1_sockets/data/times.csv", "phase2_rpc/answers.md")]
+    played = box.run(*compare_script("1", script="logs/script/phase1_sockets/mine.txt"), timeout_s=PLAY_TIMEOUT_S).out
+    assert "GET b" in played and "GET a" not in played and "phase2" not in played, played
+    assert all(path.exists() for path in mine) and list(mine[2].parent.iterdir()) == [mine[2]]
+
+
+def test_a_script_is_not_played_over_a_run_whose_data_it_would_delete(box):
+    journal = box.write("run/data/node1/journal", "")
+    refused = box.run(PLAY, 1, ROOT / "docs/experiment.txt", "run", env={"QUINTET_BIN": box.programs}, status=1)
+    assert "earlier run" in refused.err and journal.exists()
+
+
 @pytest.mark.ci
 def test_flags_reach_the_servers(box, compare_script):
     box.run(*compare_script("4", "--leader", "none", "--replicas=3"), timeout_s=PLAY_TIMEOUT_S)

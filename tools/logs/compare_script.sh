@@ -2,6 +2,8 @@
 # compare_script.sh BUILD [FLAG…]: the work of `make compare SCRIPT=FILE`, in the root of the tree.
 # Settings: MAKE, COMPARE_SCRIPT, COMPARE_PHASES.
 set -euo pipefail
+# shellcheck source=tools/logs/run_files.sh
+. tools/logs/run_files.sh
 export QUINTET_BIN=$1/bin
 script=${COMPARE_SCRIPT/#\~\//$HOME/} # not every shell expands the ~ in SCRIPT=~/mine.txt
 flags=("${@:2}")
@@ -37,7 +39,8 @@ show_progress() {
 
 [ -n "$script" ] || fail "PHASES and FLAGS need a script to play: make compare SCRIPT=docs/experiment.txt"
 [ -f "$script" ] || fail "$script is no file. An example is docs/experiment.txt"
-[[ $(realpath "$script") != "$(realpath -m "$logs")"/phase* ]] || fail "the new runs replace $script: play a copy of it"
+[[ $(realpath "$script") != "$(realpath -m "$logs")"/phase*/script.txt ]] ||
+  fail "the new runs replace $script: play a copy of it"
 [[ $COMPARE_PHASES =~ ^[\ ,]*([1-5]([\ ,]+|$))+$ ]] || fail "PHASES must be numbers from 1 to 5, such as PHASES='3 4'"
 mapfile -t phases < <(grep -o '[1-5]' <<<"$COMPARE_PHASES" | sort -u)
 
@@ -67,7 +70,7 @@ for name in "${names[@]:1}"; do
     fail "another script runs in $logs/$name: wait for its end"
 done
 for name in "${names[@]:1}"; do
-  rm -rf "${logs:?}/$name"
+  remove_run "$logs/$name"
 done
 for phase in "${phases[@]}"; do
   tools/logs/play.sh "$phase" "$script" "$logs/${names[phase]}" "${flags[@]}" | show_progress "$logs/${names[phase]}"
