@@ -60,7 +60,6 @@ clang = $$(echo 'int main() {}' | clang++-22 -xc++ -fsanitize=address - -o /dev/
 compiler = $(if $(wants_clang),$(clang),$(chosen_compiler))
 $(BUILD)/build.ninja: $(if $(shell cmake/configure.sh --moved $(BUILD)),FORCE)
 	@[ -f $@ ] || tools/setup.sh build $(if $(wants_clang),fuzz)
-	@[ -f $@ ] || rm -rf $(BUILD)/obj $(BUILD)/lib $(BUILD)/bin  # of a build before CMake
 	@cmake/configure.sh $(BUILD) -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
 
 # For clang's tools: each source compiled alone, without flags that only GCC understands. It takes

@@ -13,6 +13,10 @@ fi
 
 echo "Building the servers of commit $commit into $folder, once."
 source=$folder.source
+if [ -e "$source" ] && [ ! -d "$source/programs" ]; then  # an interrupted build continues there
+  echo "$source is not from this script, which would delete it. Name another FOLDER." >&2
+  exit 1
+fi
 mkdir -p "$source/programs"
 git archive --output "$source/source.tar" "$commit"
 tar -xf "$source/source.tar" -C "$source"
