@@ -1,9 +1,11 @@
 """Clients that send a whole pipeline before they read. tests/oracles compares their answers with Redis's."""
 import concurrent.futures
 import contextlib
+import itertools
 import resource
 import signal
 import socket
+import time
 
 import pytest
 
@@ -263,17 +265,26 @@ def test_line_clients_whose_answers_become_long_do_not_end_a_replica(box, phase)
     assert all(streams[0].readline() == b"VALUE %b\n" % LONG for _ in range(259))
 
 
+def read_long(number):
+    kv_get = 16
+    return rpc.frame(rpc.REQUEST, b"\4long", kv_get, number)
+
+
 @pytest.mark.parametrize("phase, clients, calls", [(5, 1, 600), *(
     pytest.param(*each, marks=pytest.mark.ci) for each in [(3, 1, 600), (4, 1, 600), (5, 24, 40)])])
 def test_rpc_clients_that_read_late_get_all_long_answers_of_a_replica(box, phase, clients, calls):
     server = replica_with_long_value(box, phase)
-    kv_get = 16
     links = [box.keep(server.connect("rpc")) for _ in range(clients)]
+    began = time.monotonic()
     for link in links:
-        link.sendall(rpc.frame(rpc.HELLO, bytes(5))
-                     + b"".join(rpc.frame(rpc.REQUEST, b"\4long", kv_get, 1 + each) for each in range(calls)))
+        link.sendall(rpc.frame(rpc.HELLO, bytes(5)) + b"".join(read_long(1 + each) for each in range(calls)))
     eventually(lambda: server.tell("GET short") == ["VALUE 1"])
     for link in links:
         with link.makefile("rb") as stream:
-            assert all(LONG in rpc.read_frame(stream, rpc.ANSWER).body for _ in range(calls))
+            numbers = itertools.count(1 + calls)
+            for _ in range(calls):
+                while LONG not in (body := rpc.read_frame(stream, rpc.ANSWER).body):
+                    # A busy machine can't copy all values in the 4 s that a read may wait: docs/operations/ailing.md.
+                    assert body.endswith(b"too busy with other reads") and time.monotonic() - began > 3.5, body[:200]
+                    link.sendall(read_long(next(numbers)))
     assert memory_kib(server.pid, "VmHWM") < 160 * 1024  # a connection that is done keeps no long buffer
