@@ -10,10 +10,10 @@ from harness.stalls import note_repetition, undisturbed
 pytestmark = pytest.mark.ci
 
 # These log lines depend on timing, so a run may lack them. After a fault, the script's health probes send read queries.
-# A kill can cut off a call.
+# A kill can cut off a call. The answer to a heartbeat is logged only if it arrives during an operation.
 BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
              ("send", "introduction"), ("receive", "introduction"), ("receive", "read_query"), ("send", "read_grant"),
-             ("rpc_dropped", "")}
+             ("rpc_dropped", ""), ("receive", "confirmed")}
 # These steps depend on timing too: a second candidate, a replica that is asked while it starts, and participants that
 # wait.
 STEPS_BY_CHANCE = {"refused", "split", "adopts", "mismatch", "inquire", "blocked", "steps"}
