@@ -11,7 +11,6 @@
 #include "common/os/process/version.h"
 #include "common/wire/logfmt.h"
 #include "server/dialects/command_connection.h"
-#include "server/dialects/memcache_udp.h"
 #include "server/dialects/redis_info.h"
 #include "server/http/common_metrics.h"
 #include "server/http/http_server.h"
@@ -77,11 +76,8 @@ struct FrontDoor::Worker {
     stop_executing_alarm.arm(timeout / 2);
     drain_deadline.arm(timeout);
     const auto done = [this] { on_part_drained(); };
-    parts_draining = 1 + udp.size() + memcache_udp.size() + (http ? 1 : 0);
+    parts_draining = 1 + udp.size() + (http ? 1 : 0);
     for (const auto& server : udp) {
-      server->drain(done);
-    }
-    for (const auto& server : memcache_udp) {
       server->drain(done);
     }
     if (http) {
@@ -105,11 +101,10 @@ struct FrontDoor::Worker {
   sockets::LoopContext context;
   DialectContext dialects;
   sockets::TcpShare connections;
-  std::vector<std::unique_ptr<sockets::UdpServer>> udp;    // one for each address
-  std::vector<std::unique_ptr<MemcacheUdp>> memcache_udp;  // only on the first loop
-  std::unique_ptr<HttpServer> http;                        // only on the first loop
-  host::Alarm certificate_check;                           // only on the first loop
-  TimeWatch time_watch;                                    // only on the first loop
+  std::vector<std::unique_ptr<sockets::UdpServer>> udp;  // one for each address
+  std::unique_ptr<HttpServer> http;                      // only on the first loop
+  host::Alarm certificate_check;                         // only on the first loop
+  TimeWatch time_watch;                                  // only on the first loop
   host::Alarm stop_executing_alarm;
   host::Alarm drain_deadline;
   std::size_t parts_draining = 0;
@@ -176,7 +171,7 @@ Result<> FrontDoor::open_ports() {
     if (Result<> resp = listen(options_.resp, Protocol::resp, resp_); !resp) {
       return resp;
     }
-    if (Result<> memcache = open_memcache(); !memcache) {
+    if (Result<> memcache = listen(options_.memcache, Protocol::memcache, memcache_); !memcache) {
       return memcache;
     }
     if (Result<> udp = open_udp(); !udp) {
@@ -211,42 +206,6 @@ Result<> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
     listeners_.push_back(
         std::make_unique<sockets::TcpServer>(workers_.front()->context, std::move(socket),
                                              destinations, occupancy_, refusal_in(protocol), tls));
-  }
-  return {};
-}
-
-/// A port that the kernel picks for TCP may be taken for UDP. Then it picks again.
-Result<> FrontDoor::open_memcache() {
-  const std::size_t others = listeners_.size();
-  const int picks_max = options_.memcache.port == 0 ? host::port_picks_max : 1;
-  for (int picks = 1;; ++picks) {
-    listeners_.resize(others);
-    if (Result<> tcp = listen(options_.memcache, Protocol::memcache, memcache_); !tcp) {
-      return tcp;
-    }
-    if (Result<> udp = open_memcache_udp(); udp || picks == picks_max) {
-      return udp;
-    }
-  }
-}
-
-/// UDP uses the same port as TCP.
-Result<> FrontDoor::open_memcache_udp() {
-  if (options_.memcache.off || access_.closes_udp()) {
-    return {};
-  }
-  host::Endpoint where = options_.memcache;
-  where.port = memcache_.port();
-  auto sockets = host::bind_udp(where, 1);
-  if (!sockets) {
-    return Error{sockets.error().message + "; --memcache takes this port for UDP too",
-                 sockets.error().code};
-  }
-  Worker& first = *workers_.front();
-  for (host::Descriptor& socket : *sockets) {
-    host::close_on_fork(socket.number());
-    first.memcache_udp.push_back(
-        std::make_unique<MemcacheUdp>(first.context, std::move(socket), first.dialects));
   }
   return {};
 }

@@ -162,8 +162,6 @@ class FrontDoor {
   FrontDoor(Service& service, host::Log& log, FrontDoorOptions options);
   Result<> open_workers();
   Result<> open_ports();
-  Result<> open_memcache();
-  Result<> open_memcache_udp();
   Result<> open_udp();
   Result<> open_http();
   /// Stores the bound address in `address`. A port that is off is no error.

@@ -145,10 +145,10 @@ def test_no_port_executes_anything_before_the_password(box, phase):
         assert b"sesame" not in path.read_bytes(), path
 
 
-@pytest.mark.parametrize("udp", [None, "auto"])
-@pytest.mark.parametrize("has_tls", [False, True])
-def test_udp_stays_closed(box, certified, has_tls, udp):
-    words = [*certified, "--tls-ports", "tcp", "--insecure"] if has_tls else guarded(box)
+@pytest.mark.parametrize("guard, udp", [
+    *((guard, udp) for guard in ("password", "tls") for udp in (None, "auto")), (None, "off")])
+def test_udp_stays_closed(box, certified, guard, udp):
+    words = {"tls": [*certified, "--tls-ports", "tcp", "--insecure"], "password": guarded(box), None: []}[guard]
     server = start_server(box, 1, *words, udp=udp, memcache=0)
     assert "udp=off" in server.ready
     own = {os.readlink(descriptor) for descriptor in pathlib.Path(f"/proc/{server.pid}/fd").iterdir()}

@@ -215,9 +215,9 @@ def check_datagrams(server, pid, cell):
     ports = udp_ports_of(pid)
     assert not (ports and has_credential(cell))
     for port in ports:
-        is_line = port == server.ports.get("udp")
+        assert port == server.ports.get("udp")
         with connect(port, udp=True) as link:
-            link.send(f"@a.1 GET {KEY}\n".encode() if is_line else b"\0\1\0\0\0\1\0\0get %b\r\n" % KEY.encode())
+            link.send(f"@a.1 GET {KEY}\n".encode())
             assert VALUE.encode() in link.recv(2000), port
 
 

@@ -37,7 +37,7 @@ class Crowd:
         kinds = [dialects.Line, dialects.LineWithIds, dialects.Legacy, dialects.Resp, dialects.Resp, dialects.Memcache,
                  dialects.Memcache, dialects.Http, dialects.Http10]
         if not self.server.tls_ports:  # a certificate closes UDP
-            kinds += [dialects.LineOverUdp, dialects.MemcacheOverUdp] + [dialects.LegacyOverUdp] * self.server.legacy
+            kinds += [dialects.LineOverUdp] + [dialects.LegacyOverUdp] * self.server.legacy
         return kinds + [dialects.Rpc] * 5 * (self.server.phase > 1) + [dialects.Peer] * 2 * (self.server.phase == 5)
 
     def arrive(self):

@@ -166,29 +166,6 @@ class LegacyOverUdp(Datagrams, Legacy):
     encode = Legacy.text_of
 
 
-class MemcacheOverUdp(Datagrams, Memcache):
-    port = "memcache"
-    HEADER = struct.Struct(">HHHH")
-
-    def __init__(self):
-        self.parts = {}
-
-    def encode(self, request):
-        return self.HEADER.pack(request.number, 0, 1, 0) + super().encode(request)
-
-    def take_answer(self, link):
-        while datagram := super().take_answer(link):
-            number, place, count, _ = self.HEADER.unpack_from(datagram)
-            parts = self.parts.setdefault(number, {})
-            parts[place] = datagram[self.HEADER.size:]
-            if len(parts) == count:
-                return number, b"".join(part for _, part in sorted(self.parts.pop(number).items()))
-        return None
-
-    def judge(self, request, answer):
-        return super().judge(request, answer[1]) if answer[0] == request.number else None
-
-
 class Rpc(Dialect):
     port = "rpc"
     ordered = False

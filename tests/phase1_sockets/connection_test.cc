@@ -149,14 +149,12 @@ BOOST_AUTO_TEST_CASE(a_stop_executes_no_datagram_that_comes_later) {
   server::DoorWorld world{&service, on_all_ports({.drain_timeout = 1h})};
   TcpTalk client{world.door->tcp()};
   UdpTalk line{world.door->udp()};
-  UdpTalk memcache{world.door->memcache()};
   client.send("GET a\nGET b\n");
   service.wait_for(2);
   const Stopping stopping{world};
   service.answer(0);
   BOOST_TEST(client.receive_line() == "VALUE a\n");  // the loop has had a turn
   line.send("GET c");
-  memcache.send(std::string{"\0\1\0\0\0\1\0\0", 8} + "get d\r\n");
   service.answer(1);
   BOOST_TEST(client.receive_until_closed() == "VALUE b\n");
   stopping.done.wait();

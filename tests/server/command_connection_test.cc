@@ -6,7 +6,6 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/kv/items/item.h"
-#include "server/dialects/memcache_udp.h"
 #include "tests/eventually.h"
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/server/door_world.h"
@@ -156,40 +155,6 @@ BOOST_AUTO_TEST_CASE(one_client_too_many_is_told_so_in_its_protocol) {
              "-ERR max number of clients reached\r\n");
   BOOST_TEST(sockets::TcpTalk{world.door->memcache()}.receive_until_closed() ==
              "ERROR Too many open connections\r\n");
-}
-
-BOOST_AUTO_TEST_CASE(memcached_answers_datagrams) {
-  using namespace std::string_literals;
-  DoorWorld world{with_all()};
-  sockets::UdpTalk client{world.door->memcache()};
-  const std::string head = "\0\7\0\0\0\1\0\0"s;
-  BOOST_TEST(client.ask(head + "set a 0 0 3000\r\n" + std::string(3'000, 'v') + "\r\n") ==
-             head + "STORED\r\n");
-  client.send("\1\2\0\0\0\1\0\0get a\r\n"s);
-  std::string answer;
-  for (char i = 0; i < 3; ++i) {
-    const std::string datagram = client.receive();
-    BOOST_TEST(datagram.size() <= MemcacheUdp::datagram_bytes_max);
-    BOOST_TEST(datagram.substr(0, 8) == "\1\2\0"s + i + "\0\3\0\0"s);
-    answer += datagram.substr(8);
-  }
-  BOOST_TEST(answer == "VALUE a 0 3000\r\n" + std::string(3'000, 'v') + "\r\nEND\r\n");
-  BOOST_TEST(client.ask("\0\7\0\0\0\2\0\0get a\r\n"s) ==
-             head + "SERVER_ERROR multi-packet request not supported\r\n");
-}
-
-BOOST_AUTO_TEST_CASE(every_request_of_a_datagram_is_executed_also_after_a_late_answer) {
-  using namespace std::string_literals;
-  PatientService service;
-  DoorWorld world{&service, with_all()};
-  sockets::UdpTalk client{world.door->memcache()};
-  const std::string head = "\0\7\0\0\0\1\0\0"s;
-  client.send(head + "set a 0 60 1\r\n1\r\nverbosity 0\r\nset b 0 60 1\r\n2\r\n");
-  for (std::size_t i = 0; i < 2; ++i) {
-    service.wait_for(i + 1);
-    service.answer(i);
-  }
-  BOOST_TEST(client.receive() == head + "STORED\r\nOK\r\nSTORED\r\n");
 }
 
 BOOST_AUTO_TEST_CASE(the_list_of_clients_has_all_that_are_connected) {

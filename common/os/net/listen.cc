@@ -20,6 +20,8 @@ namespace {
 using AddressList = std::span<const SocketAddress>;
 
 constexpr int udp_buffer_bytes = 4 * 1024 * 1024;  // the kernel may allow less
+/// If the port that the kernel picks is taken at another address, a server tries this many times.
+constexpr int port_picks_max = 64;
 
 /// What to open at each address.
 struct SocketPlan {

@@ -15,9 +15,6 @@
 
 namespace kv::host {
 
-/// If the port that the kernel picks is taken at another address, a server tries this many times.
-inline constexpr int port_picks_max = 64;
-
 /// The sockets of one port, in the order of their addresses. If there are none, `error` says why.
 struct OpenPort {
   std::vector<Descriptor> sockets;
