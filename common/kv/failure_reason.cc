@@ -4,6 +4,7 @@
 
 #include "common/core/lasting.h"
 #include "common/core/result.h"
+#include "common/kv/repeated_refusal.h"
 
 namespace kv {
 namespace {
@@ -57,7 +58,7 @@ FailureReason reason_in(std::string_view sentence) {
       return wording.reason;
     }
   }
-  return FailureReason::other;
+  return sentence == why_refusal_is_repeated ? FailureReason::store_is_full : FailureReason::other;
 }
 
 }  // namespace kv

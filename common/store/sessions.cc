@@ -9,6 +9,7 @@
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 #include "common/kv/items/item.h"
+#include "common/kv/repeated_refusal.h"
 
 namespace kv {
 namespace {
@@ -27,7 +28,7 @@ Bytes key_of(std::uint64_t fingerprint) {
   return key;
 }
 
-bool refuse(Reply& reply, Status status, const char* why) {
+bool refuse(Reply& reply, Status status, std::string_view why) {
   reply.status = status;
   reply.why = why;
   return true;
@@ -138,7 +139,8 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   }
   reply.revision = saved->revision;
   if (saved->outcome == Status::unavailable) {
-    return refuse(reply, saved->outcome, FailureReason::store_is_full);
+    reply.reason = FailureReason::store_is_full;
+    return refuse(reply, saved->outcome, why_refusal_is_repeated);
   }
   const char* why = refusal_of(command);
   return refuse(reply, saved->outcome, why == nullptr ? "" : why);

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
+#include "common/kv/repeated_refusal.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/log_events.h"
 #include "phase5_raft/replica/raft_store.h"
@@ -294,7 +295,8 @@ void RaftStore::apply_one(const EntryView& entry, Effects& out) {
   }
 }
 
-/// A forwarder gets only the commit index if the result is long, or comes from a disputed state.
+/// A forwarder gets only the commit index if the result is long, comes from a disputed state, or
+/// has a sentence that is only for clients. The result of a group has its sentences in its value.
 void RaftStore::send_result(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
     return out.answers.push_back(
@@ -302,7 +304,8 @@ void RaftStore::send_result(const Waiting& waiting, Reply&& reply, Effects& out)
   }
   std::vector<ForwardedReply>& replies = replies_for(waiting.from, waiting.boot);
   if (verdict_ != DataVerdict::disputed &&
-      reply.value.size() <= waiting.commands * forwarded_value_bytes_max) {
+      reply.value.size() <= waiting.commands * forwarded_value_bytes_max &&
+      reply.why != why_refusal_is_repeated && !reply.value.contains(why_refusal_is_repeated)) {
     replies.push_back({.number = waiting.number, .not_taken = 0, .reply = std::move(reply)});
   }
 }

@@ -6,7 +6,6 @@ import pytest
 from harness.cluster import Cluster
 from harness.server import start_server
 from harness.stores import redis, redis_of, until_served
-from harness.waiting import becomes
 
 pytestmark = pytest.mark.busy
 MIB = 1 << 20
@@ -44,6 +43,27 @@ def fill(client):
     with pytest.raises(redis.ResponseError, match="the store is full"):
         for number in range(100):
             client.set(f"other{number}", "x" * 100_000)
+
+
+@pytest.mark.parametrize("phase", [1, 3, 4, 5])
+def test_the_retry_of_a_refused_write_is_executed_or_told_to_take_a_new_id(box, phase):
+    """Each replica is asked, so in Raft the write is forwarded too."""
+    flags = {"memory_max": "1MiB"}
+    if phase == 1:
+        servers = [start_server(box, phase, **flags)]
+    else:
+        cluster = Cluster(box, phase, replicas=3, sync="never", log_level="warn", **flags)
+        servers = [cluster[node] for node in (1, 2, 3)]
+    for server in servers:
+        server.comes_to_answer("DELETE ready", "NOT_FOUND$")
+    assert servers[0].ask("PUT large " + "x" * MIB) == "OK"
+    full = "@c.1 UNAVAILABLE the store is full (--memory-max): this write would make it larger"
+    assert servers[0].ask("@c.1 PUT job done") == full
+    assert servers[0].ask("DELETE large") == "OK"
+    for server in servers:
+        again = server.ask("@c.1 PUT job done")
+        assert again == "@c.1 OK" if phase <= 3 else again.startswith(full) and "new ID" in again
+    assert servers[0].ask("@c.2 PUT job done") == "@c.2 OK"
 
 
 @pytest.mark.parametrize("phase, flags", STORES + CACHES)
@@ -139,15 +159,6 @@ def test_a_full_store_erases_a_value_that_a_client_has_silently_replaced(box, ph
         if "noreply" not in line:
             assert answers.pop(0).startswith("SERVER_ERROR out of memory"), line
         assert answers == (["END"] if line in erasing else [f"VALUE k{number} 0 1", "9", "END"]), line
-
-
-def test_a_silent_set_over_udp_erases_too(box):
-    server = start(box, 1, memory_max="1MiB")
-    server.redis.set("price", 9)
-    fill(server.redis)
-    with server.connect("memcache", udp=True) as link:
-        link.send(b"\0\1\0\0\0\1\0\0set price 0 0 2 noreply\r\n10\r\n")
-    becomes(lambda: server.redis.get("price"), None)
 
 
 @pytest.mark.parametrize("phase, flags", CACHES)

@@ -8,6 +8,7 @@
 #include "common/core/result.h"
 #include "common/kv/command.h"
 #include "common/kv/command_group.h"
+#include "common/kv/repeated_refusal.h"
 #include "common/wire/fields.h"
 #include "common/wire/text/line.h"
 
@@ -38,6 +39,11 @@ BOOST_AUTO_TEST_CASE(the_sentences_of_released_versions_keep_their_reasons) {
   for (const auto& [sentence, reason] : sentences) {
     BOOST_TEST((reason_in(sentence) == reason), sentence);
   }
+}
+
+BOOST_AUTO_TEST_CASE(the_repeated_refusal_of_a_full_store_has_the_code_of_the_first) {
+  BOOST_TEST((reason_in(why_refusal_is_repeated) == FailureReason::store_is_full));
+  BOOST_TEST(why_refusal_is_repeated.starts_with(words_of(FailureReason::store_is_full)));
 }
 
 BOOST_AUTO_TEST_CASE(every_wire_gives_a_reply_its_code_back_and_carries_only_the_sentence) {
