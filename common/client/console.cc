@@ -176,11 +176,11 @@ Result<wire::LineRequest> request_in(std::string_view line) {
     return parsed.error();
   }
   if (is_malformed(request)) {
-    // The server's own text names MULTI too, which is not possible here.
-    const bool is_unknown = request.reason == FailureReason::unknown_verb;
-    if (is_unknown && line.find('\0') != line.npos) {
+    if (line.substr(0, line.find(' ')).contains('\0')) {
       return Error{"the line has zero bytes, as in UTF-16: save the file as UTF-8"};
     }
+    // The server's own text names MULTI too, which is not possible here.
+    const bool is_unknown = request.reason == FailureReason::unknown_verb;
     return Error{is_unknown ? unknown_verb_text() : std::string{request.why}, request.reason};
   }
   return request;

@@ -303,6 +303,38 @@ void read_arguments(const VerbSpec& spec, ByteView rest, bool alone, LineRequest
   }
 }
 
+/// For each byte, the error for a verb that has it.
+constexpr auto errors_for_bytes = [] {
+  constexpr std::string_view form =
+      "an unknown verb: it has the byte 0x__, which is not visible ASCII";
+  constexpr std::string_view digits = "0123456789ABCDEF";
+  std::array<std::array<char, form.size()>, 256> errors{};
+  for (std::size_t byte = 0; byte < errors.size(); ++byte) {
+    form.copy(errors[byte].data(), form.size());
+    errors[byte][form.find('_')] = digits[byte / 16];
+    errors[byte][form.rfind('_')] = digits[byte % 16];
+  }
+  return errors;
+}();
+
+/// A user can't see such a byte in the own request, so the usual error would seem false.
+void name_invisible_byte(ByteView line, LineRequest& request) {
+  const std::size_t verb_end = std::min(line.find(' '), line.size());
+  const ByteView verb_and_key = line.substr(0, line.find(' ', verb_end + 1));
+  if (verb_and_key.contains('\0') || line.ends_with('\0')) {
+    request.reason = FailureReason::other;
+    request.why = "the line has a NUL byte (0x00): send a C string without its NUL";
+    return;
+  }
+  for (const char each : line.substr(0, verb_end)) {
+    if (const auto byte = static_cast<unsigned char>(each); byte < ' ' || byte > '~') {
+      request.reason = FailureReason::other;
+      request.why = std::string_view{errors_for_bytes[byte]};
+      return;
+    }
+  }
+}
+
 void read_verb(ByteView line, LineRequest& request) {
   // The two most common requests in their usual form.
   if (line.starts_with("GET ")) {
@@ -448,6 +480,9 @@ void parse_line(ByteView line, LineRequest& request) {
     return refuse(request, "no verb: PUT, GET, DELETE, CAS, MULTI, PING or EXIT");
   }
   read_verb(line, request);
+  if (request.kind == LineRequest::Kind::malformed) [[unlikely]] {
+    name_invisible_byte(line, request);
+  }
 }
 
 void append_line_answer(Bytes& out, const Origin& origin, Verb verb, const ReplyView& reply) {

@@ -87,7 +87,25 @@ BOOST_AUTO_TEST_CASE(what_only_resembles_a_verb_is_none) {
   for (const ByteView line : {"GE", "GETS k", "G\x05T k", "DELETES k", "7ET k", "P5T k v", "X"}) {
     BOOST_TEST(refusal_of(line).contains("unknown verb"), line);
   }
-  BOOST_TEST(refusal_of(ByteView{"\0GET k", 6}).contains("unknown verb"));
+}
+
+BOOST_AUTO_TEST_CASE(an_error_names_the_nul_of_a_c_string) {
+  using namespace std::string_view_literals;
+  for (const ByteView line :
+       {"\0GET k"sv, "PING\0"sv, "@c.1 GET k\0"sv, "GET k\0rest of a buffer"sv, "PUT k v\n\0"sv,
+        "GET k\n\0\0"sv, "EXEC\0"sv}) {
+    BOOST_TEST(refusal_of(line).contains("NUL"), line);
+  }
+  BOOST_TEST(command_in("PUT k v\0"sv).value == "v\0"sv);
+  BOOST_TEST(!refusal_of("PUTT k a\0b"sv).contains("NUL"));
+}
+
+BOOST_AUTO_TEST_CASE(an_error_names_any_other_invisible_byte_in_the_verb) {
+  const std::pair<ByteView, ByteView> lines[] = {
+      {"GET\tk", "0x09"}, {"\x1b[AGET k", "0x1B"}, {"PING\x7f", "0x7F"}, {"GET\xc2\xa0k", "0xC2"}};
+  for (const auto& [line, byte] : lines) {
+    BOOST_TEST(refusal_of(line).contains(byte), line);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_value_is_the_rest_of_the_line_to_the_byte) {
