@@ -92,7 +92,8 @@ class Node {
   void close();
 
   /// As SIGHUP for a server: reopens the log, and reads certificates, password and secret again.
-  /// Open connections stay. After a failure all old values stay.
+  /// Open connections stay. If it refuses a file, all old values stay. It also fails if only the
+  /// log can't be reopened.
   Result<> reload();
 
   // --- These wait for the reply: see Timeouts::answer. ---

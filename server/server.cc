@@ -66,8 +66,14 @@ Result<> Server::run_start_steps() {
 }
 
 Result<> Server::reload() {
-  log_->reopen();
-  return door_->reload();
+  // A new password must take effect even if the log's folder is broken.
+  const Result<> reopened = log_->reopen();
+  if (const Result<> reloaded = door_->reload(); !reloaded) {
+    return Error{(reopened ? "" : reopened.error().message + ". And ") +
+                     "nothing was reloaded: " + reloaded.error().message,
+                 reloaded.error().code};
+  }
+  return reopened ? reopened : Error{reopened.error().message + ". All else was reloaded"};
 }
 
 void Server::stop() {

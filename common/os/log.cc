@@ -97,9 +97,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   Sink& operator=(const Sink&) = delete;
 
   void sink_it_(const spdlog::details::log_msg& message) override {
-    if (reopen_wanted.exchange(false)) {
-      reopen();
-    }
+    use_next_file();
     const std::string_view payload{message.payload.data(), message.payload.size()};
     BatchHead head;
     std::memcpy(&head, payload.data(), sizeof head);
@@ -120,13 +118,16 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   }
   void flush_() override {}
 
-  Result<> open(const std::string& path) {
-    return file.open(path, options.for_owner_alone, options.hidden_from_others);
+  /// From any thread.
+  Result<Descriptor> open(const std::string& path) const {
+    return LogFile::open(path, options.for_owner_alone, options.hidden_from_others);
   }
 
-  void reopen() {
-    if (const auto opened = open(path_to_reopen); !opened) {
-      print_warning({"log: ", opened.error().message, "; continuing in the old file"});
+  void use_next_file() {
+    const MutexLock lock{next_file_mutex};
+    if (next_file) {
+      file.use(std::move(*next_file), path_to_reopen);
+      next_file.reset();
     }
   }
 
@@ -209,7 +210,8 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   const std::string path_to_reopen = options.path == "-" ? "-" : anchored(options.path);
   const std::string after_time;
   LogFile file;
-  std::atomic<bool> reopen_wanted{false};
+  Mutex next_file_mutex;
+  std::optional<Descriptor> next_file QUINTET_GUARDED_BY(next_file_mutex);  // from reopen()
 
   std::atomic<std::size_t> bytes_pending{0};
   std::atomic<std::size_t> batches_pending{0};
@@ -296,9 +298,11 @@ class Log::SharedBatch {
 
 Result<std::unique_ptr<Log>> Log::open(const Options& options) {
   auto sink = std::make_shared<Sink>(options);
-  if (const auto opened = sink->open(options.path); !opened) {
+  Result<Descriptor> opened = sink->open(options.path);
+  if (!opened) {
     return opened.error();
   }
+  sink->file.use(std::move(*opened), options.path);
   return std::unique_ptr<Log>{new Log{options, std::move(sink)}};
 }
 
@@ -331,11 +335,21 @@ void Log::close() {
   }
 }
 
-void Log::reopen() {
-  sink_->reopen_wanted = true;
+Result<> Log::reopen() {
+  Result<Descriptor> opened = sink_->open(sink_->path_to_reopen);
+  if (!opened) {
+    const Error failure{opened.error().message + "; continuing in the old file"};
+    print_warning({"log: ", failure.message});
+    return failure;
+  }
+  {
+    const MutexLock lock{sink_->next_file_mutex};
+    sink_->next_file = std::move(*opened);
+  }
   // Wakes the writing thread. If there is no buffer space for this message, that thread is awake.
   char nothing[sizeof(BatchHead)];
   hand_over(nothing, sizeof nothing, 0);
+  return {};
 }
 
 std::uint64_t Log::lines_dropped() const {

@@ -77,8 +77,8 @@ class Log {
   void close();
 
   /// Continues in a new file at the same path, after the old one was renamed. If that fails, it
-  /// continues in the old file, and standard error has the reason. Any thread, before close().
-  void reopen();
+  /// continues in the old file, and standard error has the reason too. Any thread, before close().
+  Result<> reopen();
 
   bool wants(Level level) const { return level >= options_.level; }
 

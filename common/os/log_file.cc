@@ -48,8 +48,10 @@ void end_last_line(const std::string& path, int log, off_t size) {
 }
 
 /// The file may be older than the server's password, or logrotate or a script may have made it.
-void hide_from_others(const std::string& path, int log, mode_t mode, mode_t forbidden) {
-  if ((mode & forbidden) != 0 && ::fchmod(log, mode & ACCESSPERMS & ~forbidden) != 0) {
+void hide_from_others(const std::string& path, int log, mode_t forbidden) {
+  struct stat status {};
+  if (::fstat(log, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & forbidden) != 0 &&
+      ::fchmod(log, status.st_mode & ACCESSPERMS & ~forbidden) != 0) {
     print_warning({"log: cannot hide ", path, " from other users: ", std::strerror(errno)});
   }
 }
@@ -90,31 +92,31 @@ const char* why_not_written(ssize_t result) {
 
 }  // namespace
 
-Result<> LogFile::open(const std::string& path, bool for_owner_alone, bool hidden_from_others) {
-  int number = standard_descriptor_of(path);
-  if (number < 0) {
-    auto file = open_to_append(path, for_owner_alone ? 0600 : hidden_from_others ? 0640 : 0644);
-    if (!file) {
-      return file.error();
-    }
-    opened_ = std::move(*file);
-    number = opened_.number();
+Result<Descriptor> LogFile::open(const std::string& path, bool for_owner_alone,
+                                 bool hidden_from_others) {
+  if (standard_descriptor_of(path) >= 0) {
+    return Descriptor{};
   }
-  number_ = number;
+  auto file = open_to_append(path, for_owner_alone ? 0600 : hidden_from_others ? 0640 : 0644);
+  if (file && (for_owner_alone || hidden_from_others)) {
+    hide_from_others(path, file->number(), for_owner_alone ? S_IRWXG | S_IRWXO : S_IRWXO);
+  }
+  return file;
+}
+
+void LogFile::use(Descriptor file, const std::string& path) {
+  opened_ = std::move(file);
+  number_ = opened_.open() ? opened_.number() : standard_descriptor_of(path);
   struct stat status {};
-  on_disk_ = ::fstat(number, &status) == 0 && S_ISREG(status.st_mode);
-  has_reader_ = S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode) || ::isatty(number) == 1;
+  on_disk_ = ::fstat(number_, &status) == 0 && S_ISREG(status.st_mode);
+  has_reader_ = S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode) || ::isatty(number_) == 1;
   if (on_disk_ && opened_.open()) {
-    if (for_owner_alone || hidden_from_others) {
-      hide_from_others(path, number, status.st_mode, for_owner_alone ? S_IRWXG | S_IRWXO : S_IRWXO);
-    }
-    end_last_line(path, number, status.st_size);
+    end_last_line(path, number_, status.st_size);
     torn_ = false;
   } else if (on_disk_) {
     // After `2>FILE` in several shells, each server would write over the lines of the others.
-    ::fcntl(number, F_SETFL, ::fcntl(number, F_GETFL) | O_APPEND);
+    ::fcntl(number_, F_SETFL, ::fcntl(number_, F_GETFL) | O_APPEND);
   }
-  return {};
 }
 
 std::size_t LogFile::write(std::string_view lines, const GivesUp& gives_up, const char*& why) {

@@ -23,9 +23,12 @@ class LogFile {
   /// How long a process that does not write may keep the others from writing, as after SIGSTOP.
   static constexpr Duration turn_timeout = std::chrono::seconds{1};
 
-  /// "-" is standard error. Creates missing folders. If it fails, a file that was open stays open.
-  /// Log::Options describes the two switches.
-  Result<> open(const std::string& path, bool for_owner_alone, bool hidden_from_others = false);
+  /// For use(), from any thread. "-" is standard error, which needs no open descriptor. Creates
+  /// missing folders. Log::Options describes the two switches.
+  static Result<Descriptor> open(const std::string& path, bool for_owner_alone,
+                                 bool hidden_from_others);
+  /// Continues in the file that open() has returned for `path`.
+  void use(Descriptor file, const std::string& path);
 
   /// Returns how many bytes of `lines` were written. If that is less than all, `why` has the
   /// reason. A line that a full disk cut is taken back.

@@ -17,18 +17,12 @@ for listener, name in zip(listeners, names):
     listener.bind("\\0" + name.format(pid=pid, space=os.stat("/proc/self/ns/pid").st_ino))
     listener.listen(1000)
 """
-OLD_NAME, NAME = "quintet-reload-{pid}", "quintet-reload-{space}-{pid}"
+NAME = "quintet-reload-{space}-{pid}"
 WAITS = "print('ready', flush=True); signal.pause()"
-SERVES_AS_0_7_0 = """
-signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
-print("ready", flush=True)
-signal.sigwait([signal.SIGHUP])
-listeners[0].accept()[0].send(b"ok")
-"""
 
 
-def start_listener(box, names, then, *words, wrapper=()):
-    process = box.start(*wrapper, sys.executable, "-c", f"names = {names}{LISTENS}{then}", *words)
+def start_listener(box, names, then, *words):
+    process = box.start(sys.executable, "-c", f"names = {names}{LISTENS}{then}", *words)
     process.out.shows("ready")
     return process
 
@@ -72,9 +66,9 @@ def test_a_server_that_has_just_been_started_reloads(box):
     assert server.is_running and server.stop() == 0
 
 
-def test_another_program_gets_no_signal_even_if_a_third_one_has_the_names_of_its_sockets(box):
+def test_another_program_gets_no_signal_even_if_a_third_one_has_the_name_of_its_socket(box):
     other = start_listener(box, [], WAITS)
-    start_listener(box, [NAME, OLD_NAME], WAITS, other.pid)
+    start_listener(box, [NAME], WAITS, other.pid)
     assert "got no signal" in reload(box, other.pid, status=1).err
     assert got_no_hangup(other)
 
@@ -84,16 +78,18 @@ def test_a_pid_without_a_process_is_an_error(box):
     reload(box, 0, status=2)
 
 
-def test_a_unit_reloads_its_server_of_the_last_release(box):
-    old = start_listener(box, [OLD_NAME], SERVES_AS_0_7_0)
-    box.run(box.program("phase5_server"), "--reload", old.pid, env={"MAINPID": old.pid})
-    old.finish()
-
-
-def test_a_server_of_the_last_release_at_a_terminal_gets_no_signal(box, terminal):
-    old = start_listener(box, [OLD_NAME], WAITS, wrapper=terminal[1])
-    assert "at a terminal" in reload(box, old.pid, status=1).err
-    assert got_no_hangup(old)
+@pytest.mark.parametrize("phase", [1, 5])
+def test_a_reload_fails_if_the_log_cannot_be_reopened_and_still_takes_the_new_password(box, phase):
+    server = start_server(box, phase, udp=None, password_file=box.write("password", "old"))
+    (box / "server.log").rename(box / "server.log.1")
+    (box / "server.log").mkdir()
+    box.write("password", "new")
+    said = reload(box, server.pid, phase=phase, status=1).err
+    assert "server.log: Is a directory" in said and "nothing was reloaded" not in said
+    assert server.ask("AUTH new") == "OK"
+    (box / "server.log").rmdir()
+    reload(box, server.pid, phase=phase)
+    assert (box / "server.log").is_file()
 
 
 @pytest.mark.parametrize("phase, flags, named", [

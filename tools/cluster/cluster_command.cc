@@ -404,7 +404,7 @@ void Run::on_lost(NodeId node, const cluster::ReplicaProcess::End& end) {
 /// The first signal stops in order. The second one kills. SIGHUP works as for servers.
 void Run::on_signal(host::SignalWatch::Request request) {
   if (request == host::SignalWatch::Request::reopen_log) {
-    log_.reopen();
+    std::ignore = log_.reopen();  // it prints why it fails
     return cluster_->reopen_logs();
   }
   if (stopping_) {

@@ -66,23 +66,18 @@ Result<> read_reload_outcome(const Descriptor& link) {
   return answer == reload_succeeded ? Result<>{} : Error{std::move(answer)};
 }
 
-/// Returns a closed descriptor unless process `server` itself listens at `name`. The check is
+/// Returns a closed descriptor unless process `server` itself listens at its name. The check is
 /// needed because any process can bind any name.
-Descriptor connect_to(pid_t server, const std::string& name) {
+Descriptor connect_to(pid_t server) {
   Descriptor link{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
   const timeval timeout = timeval_of(reload_timeout);
   ::setsockopt(link.number(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   ::setsockopt(link.number(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-  if (use_reload_socket(::connect, link, name) != 0 || other_side_of(link).pid != server) {
+  if (use_reload_socket(::connect, link, socket_name(server)) != 0 ||
+      other_side_of(link).pid != server) {
     link.close();
   }
   return link;
-}
-
-/// Whether systemd runs us to reload this server. Then the server has no terminal.
-bool is_main_process_of_our_unit(pid_t server) {
-  const char* const main_pid = std::getenv("MAINPID");
-  return main_pid != nullptr && main_pid == std::to_string(server);
 }
 
 Result<> reload_process(pid_t server) {
@@ -96,18 +91,8 @@ Result<> reload_process(pid_t server) {
     if (::kill(server, 0) != 0) {  // 0 only checks that a signal would be allowed
       return unreachable();
     }
-    if (const Descriptor link = connect_to(server, socket_name(server)); link.open()) {
+    if (const Descriptor link = connect_to(server); link.open()) {
       return ::kill(server, reload_signal) == 0 ? read_reload_outcome(link) : unreachable();
-    }
-    // An upgrade of the package leaves the server of 0.7.0 running. It reloads only at SIGHUP.
-    const Descriptor link = connect_to(server, "quintet-reload-" + std::to_string(server));
-    if (link.open() && is_main_process_of_our_unit(server)) {
-      return ::kill(server, SIGHUP) == 0 ? read_reload_outcome(link) : unreachable();
-    }
-    if (link.open()) {
-      return Error{name +
-                   " got no signal: it is a server of an earlier release, which a reload would end "
-                   "at a terminal. Restart it, or send SIGHUP if it has no terminal"};
     }
   }
   return Error{name + " got no signal: it does not answer as a Quintet server. Check the PID"};
@@ -135,8 +120,7 @@ void ReloadRequests::serve(const std::function<Result<>()>& reload) const {
     }
   }
   const Result<> reloaded = reload();
-  const std::string answer = reloaded ? std::string{reload_succeeded}
-                                      : "nothing was reloaded: " + reloaded.error().message;
+  const std::string answer = reloaded ? std::string{reload_succeeded} : reloaded.error().message;
   for (const Descriptor& caller : callers) {
     // It fails only if the caller has gone.
     ::send(caller.number(), answer.data(), answer.size(), MSG_DONTWAIT | MSG_NOSIGNAL);

@@ -27,7 +27,12 @@ pid_t start_line_writer(int pipe, char letter) {
   const std::string lines =
       std::string(long_line_bytes, letter) + "\n" + std::string(short_line_bytes, letter) + "\n";
   LogFile file;
-  bool good = file.open("/proc/self/fd/" + std::to_string(pipe), false).has_value();
+  const std::string path = "/proc/self/fd/" + std::to_string(pipe);
+  Result<Descriptor> opened = LogFile::open(path, false, false);
+  bool good = opened.has_value();
+  if (good) {
+    file.use(std::move(*opened), path);
+  }
   const auto goes_on = [](bool, bool) { return false; };
   for (int i = 0; good && i < line_pairs; ++i) {
     const char* reason = "";

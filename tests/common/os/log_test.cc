@@ -104,9 +104,8 @@ BOOST_AUTO_TEST_CASE(after_its_file_was_renamed_a_log_goes_on_in_a_new_one) {
   writer.write(Level::error, "event=before");
   BOOST_REQUIRE(eventually([&] { return log->bytes_pending() == 0; }));
   std::filesystem::rename(folder.file("a.log"), folder.file("a.log.1"));
-  log->reopen();
-  // At once, not with the next line.
-  BOOST_REQUIRE(eventually([&] { return std::filesystem::exists(folder.file("a.log")); }));
+  BOOST_TEST(log->reopen().has_value());
+  BOOST_TEST(std::filesystem::exists(folder.file("a.log")));  // at once, not with the next line
   writer.write(Level::error, "event=after");
   log->close();
   BOOST_TEST(lines_of(folder.file("a.log.1")).at(0).ends_with("event=before"));
@@ -123,7 +122,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_anew_goes_on_in_the_old_file) {
   std::filesystem::create_directory(folder.file("a.log"));
   {
     const CapturedErrors errors{folder.file("errors")};
-    log->reopen();
+    BOOST_TEST(log->reopen().has_error());
     LogWriter{*log}.write(Level::info, "event=after");
     log->close();
   }
