@@ -1,7 +1,7 @@
 # Spreads keys over two Quintet clusters: docs/SCALING.md. Run it on each client's machine.
 # Each server is the address of one cluster at HAProxy: see haproxy.cfg.
 # The shards' names and weights, hash, hash_tag and distribution decide where a key is. Keep them
-# the same on all machines and in both sections. Don't change them while the shards have keys.
+# the same on all machines. Don't change them while the shards have keys.
 
 redis:
   listen: 127.0.0.1:6390
@@ -19,15 +19,3 @@ redis:
   servers:
     - 127.0.0.1:6380:1 shard1
     - 127.0.0.1:6381:1 shard2
-
-# Delete this section if the shards have a password: one client's login would let all others in.
-memcached:
-  listen: 127.0.0.1:11220
-  hash: murmur
-  hash_tag: "{}"
-  distribution: ketama
-  auto_eject_hosts: false
-  timeout: 11000
-  servers:
-    - 127.0.0.1:11212:1 shard1
-    - 127.0.0.1:11213:1 shard2

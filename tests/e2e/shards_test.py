@@ -59,6 +59,10 @@ def start_configured(box, words, text, ports):
     eventually(listens, despite=ConnectionRefusedError, what=f"{words[0]} does not listen")
 
 
+def with_memcached(text):
+    return text + re.search(r"(?s)```yaml\n(.*?)```", (ROOT / "docs/SCALING.md").read_text())[1]
+
+
 class Nutcracker:
     """Talks to node 1 of each shard, or to `resp_ports`. `change` edits the configuration."""
 
@@ -72,7 +76,7 @@ class Nutcracker:
         text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda found: str(ports[int(found[0])]), text)
         words = ["nutcracker", "--stats-addr", "127.0.0.1", "--stats-port", box.free_port(),
                  "--output", f"{self.resp}.log", "--pid-file", f"{self.resp}.pid", "--conf-file"]
-        start_configured(box, words, text, [self.resp, self.memcache])
+        start_configured(box, words, text, [self.resp, self.memcache] if "memcached:" in text else [self.resp])
         self.client = client_at(self.resp)
         self.box = box
 
@@ -171,7 +175,7 @@ def test_a_shard_without_a_majority_gives_its_error_and_the_other_continues(box)
 
 
 def test_each_key_is_in_one_shard_and_both_protocols_find_it(box, shards):
-    proxy = Nutcracker(box, shards)
+    proxy = Nutcracker(box, shards, change=with_memcached)
     keys = fill(proxy.client, shards)
     stored = [directly(shard).keys() for shard in shards]
     assert sorted(stored[0] + stored[1]) == sorted(KEYS) and 400 < len(stored[0]) < 600, len(stored[0])
@@ -206,7 +210,7 @@ def test_other_commands_with_several_keys_are_right_only_with_a_hash_tag(box, sh
 
 
 def test_unsupported_commands_close_the_connection(box, shards):
-    proxy = Nutcracker(box, shards)
+    proxy = Nutcracker(box, shards, change=with_memcached)
     for command in ("MULTI", "WATCH k", "SCAN 0", "KEYS *", "RENAME k l", "SELECT 1", "HELLO 3", "INFO", "REVISION k",
                     "CHANGES k", "PUBLISH c m", "SUBSCRIBE c", "SCRIPT LOAD return", "EVAL return 0", "EXPIRE k 9 NX",
                     "DBSIZE", "FLUSHALL", "ECHO e", "CLIENT SETNAME n", "MSETNX k v", "EXPIRETIME k"):
@@ -227,9 +231,11 @@ def test_a_lock_is_released_only_after_its_script_is_loaded_at_each_shard(box, s
     assert not client.exists("second")
 
 
-def test_one_memcached_client_that_gives_the_password_lets_all_others_in(box):
-    password = box.write("password", PASSWORD)
-    proxy = Nutcracker(box, start_shards(box, password_file=password, udp=None))
+def test_only_with_the_added_section_one_memcached_client_that_gives_the_password_lets_all_others_in(box):
+    shards = start_shards(box, password_file=box.write("password", PASSWORD), udp=None)
+    with pytest.raises(ConnectionRefusedError):
+        Nutcracker(box, shards).talk()
+    proxy = Nutcracker(box, shards, change=with_memcached)
     assert proxy.talk().ask("get k") == "CLIENT_ERROR unauthenticated"
     login = f"user {PASSWORD}"
     assert proxy.talk().ask(f"set k 0 0 {len(login)}\r\n{login}") == "STORED"
