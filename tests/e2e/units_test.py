@@ -24,6 +24,10 @@ def installed(name):
     return (DEPLOY / name).read_text().replace("/usr/local/bin", str(BIN))
 
 
+each_log = pytest.mark.parametrize("name, log", [("quintet-phase1", "quintet-phase1/server.log"),
+                                                 ("quintet@5", "quintet/phase5.log")])
+
+
 class Unit:
     """As systemd reads it. `defaults` is the text of its file in /etc/default."""
 
@@ -74,7 +78,7 @@ def rotate_logs(box, unit, command=("logrotate", "--force")):
 
 
 def log_survives_rotation(box, unit, name, login=()):
-    log = box / "var/log/quintet" / name
+    log = box / "var/log" / name
     for key in "first", "second":
         assert set(unit.server.tell(*login, f"PUT {key} 1")) == {"OK"}
         Log(log).shows(f"key={key}")
@@ -108,7 +112,7 @@ def test_a_replica_is_founded_once_and_is_started_reloaded_and_stopped(box, phas
     assert unit.settings["EnvironmentFile"] == found.settings["EnvironmentFile"] == f"-/etc/default/quintet-{phase}"
     found.run()
     unit.start().comes_to_answer("PUT kept 1", "OK$")
-    log_survives_rotation(box, unit, f"phase{phase}.log")
+    log_survives_rotation(box, unit, f"quintet/phase{phase}.log")
     unit.stop()
     assert (box / f"var/lib/quintet/phase{phase}/owner").exists()
     found.run(status=1)
@@ -129,7 +133,7 @@ def test_the_flags_of_release_0_2_need_no_founding_and_a_reload_begins_a_new_log
 def test_the_server_of_phase_1_is_started_reloaded_and_stopped(box):
     unit = Unit(box, "quintet-phase1", "QUINTET_TCP=0\nQUINTET_UDP=0")
     unit.start()
-    log_survives_rotation(box, unit, "server.log")
+    log_survives_rotation(box, unit, "quintet-phase1/server.log")
     unit.stop()
 
 
@@ -140,7 +144,7 @@ def test_the_unit_of_phase_1_opens_no_udp_port_beside_a_credential(box, has_tls)
     assert "udp=off" in unit.start().ready
 
 
-@pytest.mark.parametrize("name, log", [("quintet-phase1", "server.log"), ("quintet@5", "phase5.log")])
+@each_log
 def test_a_rotation_succeeds_while_reloads_are_refused(box, name, log, flags):
     password = box.write("password", "old")
     unit = Unit(box, name, f"QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=--password-file {password} --resp 0 "
@@ -149,7 +153,7 @@ def test_a_rotation_succeeds_while_reloads_are_refused(box, name, log, flags):
     eventually(lambda: server.tell("AUTH old", "PUT key 1"), ["OK", "OK"].__eq__)
     box.write("password", "")
     log_survives_rotation(box, unit, log, login=["AUTH old"])
-    Log(box / "var/log/quintet" / log).shows("event=reload_failed")
+    Log(box / "var/log" / log).shows("event=reload_failed")
 
 
 @pytest.mark.parametrize("name", ["quintet-phase1", "quintet@5"])
@@ -171,7 +175,7 @@ def test_a_wrong_flag_is_not_tried_again(box, name):
     unit.run(status=int(unit.settings["RestartPreventExitStatus"]))
 
 
-@pytest.mark.parametrize("name, log", [("quintet-phase1", "server.log"), ("quintet@5", "phase5.log")])
+@each_log
 def test_an_hourly_check_rotates_a_log_only_if_it_is_large(box, name, log, flags):
     unit = Unit(box, name, "QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=" + (flags if "@" in name else ""))
     assert "quintet-logrotate.timer" in unit.words("Wants")
@@ -179,7 +183,7 @@ def test_an_hourly_check_rotates_a_log_only_if_it_is_large(box, name, log, flags
     *command, config = Unit(box, "quintet-logrotate", "").words("ExecStart")
     assert config == "/etc/logrotate.d/quintet"
     unit.start()
-    path = box / "var/log/quintet" / log
+    path = box / "var/log" / log
     for size_mib in 99, 101:
         os.truncate(path, size_mib << 20)
         rotate_logs(box, unit, command)

@@ -33,7 +33,7 @@ class Service:
     def __init__(self, machine, phase):
         self.machine, self.phase = machine, phase
         self.unit = "quintet-phase1" if phase == 1 else f"quintet@{phase}"
-        self.log = machine / "var/log/quintet" / ("server.log" if phase == 1 else f"phase{phase}.log")
+        self.log = machine / "var/log" / ("quintet-phase1/server.log" if phase == 1 else f"quintet/phase{phase}.log")
         self.set_flags("")
 
     def set_flags(self, flags):
@@ -81,7 +81,7 @@ class Service:
 
     def rotate(self, by="quintet-logrotate"):
         """Lets a day pass for logrotate, and starts one of the two units that run it."""
-        state = f'logrotate state -- version 2\n"/var/log/quintet/{self.log.name}" 2020-1-1-0:0:0\n'
+        state = f'logrotate state -- version 2\n"/var/log/{self.log.parent.name}/{self.log.name}" 2020-1-1-0:0:0\n'
         (self.machine / "var/lib/logrotate/status").write_text(state)
         self.machine.run(f"systemctl start {by}")
 
@@ -275,6 +275,7 @@ def test_an_upgrade_from_the_last_release_restarts_nothing_and_keeps_the_old_log
     shutil.copy(old_package, machine / "srv")
     machine.install("/srv/old.deb")
     service = Service(machine, phase)
+    new_log, service.log = service.log, machine / "var/log/quintet" / service.log.name
     service.type("systemctl enable --now quintet@5")
     service.put("old")
     process = service.show("MainPID")
@@ -284,7 +285,21 @@ def test_an_upgrade_from_the_last_release_restarts_nothing_and_keeps_the_old_log
     service.type("systemctl reload quintet@5")
     assert service.show("MainPID") == process
     service.systemctl("restart")
+    assert "key=old" in service.old_log("1") and "key=upgraded" in service.log.read_text()
+    service.log = new_log  # phase 1 has its own folder now
     service.put("new")
     service.rotate(by="logrotate")
-    assert "key=old" in service.old_log("2.gz")
-    assert "key=upgraded" in service.old_log("1") and "key=new" in service.old_log("1")
+    assert "key=new" in service.old_log("1")
+    assert phase == 1 or "key=old" in service.old_log("2.gz") and "key=upgraded" in service.old_log("1")
+
+
+def test_phase_1_and_a_replica_log_side_by_side(machine):
+    machine.install(PACKAGE)
+    single, replica = Service(machine, 1), Service(machine, 5)
+    (machine / "etc/default/quintet-phase1").write_text("QUINTET_TCP=1112\nQUINTET_UDP=off\n")
+    for service in replica, single:
+        service.systemctl("start")
+    for service in replica, single:
+        service.rotate()
+        eventually(service.log.exists)
+    replica.put("beside")
