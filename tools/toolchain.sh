@@ -7,6 +7,7 @@ if [ $# -ne 0 ] || [ "$(id -u)" -ne 0 ] || ! command -v micromamba >/dev/null; t
   echo "usage: toolchain.sh, as root, with micromamba on the PATH. docs/BUILDING.md has a way without root." >&2
   exit 2
 fi
+umask 022 # all users need these files, whatever root's own mask is
 home=/opt/quintet-toolchain
 machine=$(uname -m)
 

@@ -56,10 +56,13 @@ inside() {
     exec "$@"' "$@" </dev/null
 }
 
-# add_toolchain FOLDER: runs tools/toolchain.sh in that system, with this one's micromamba.
+# add_toolchain FOLDER: runs tools/toolchain.sh in that system, with this one's micromamba. Root has a strict mask,
+# and the tools must still work for another user.
 add_toolchain() {
   install "$(command -v micromamba)" tools/toolchain.sh "$1/usr/local/bin" || fail "it needs micromamba"
-  inside "$1" toolchain.sh
+  inside "$1" sh -c 'umask 077 && toolchain.sh'
+  inside "$1" runuser -u nobody -- sh -ec 'echo "int main() {}" | g++ -xc++ - -o /tmp/tried && /tmp/tried && rm /tmp/tried
+    cmake --version && node --version' >/dev/null || fail "the toolchain works only for root"
 }
 
 # clone_to FOLDER: of the last commit. Under sudo, the repository is another user's.
