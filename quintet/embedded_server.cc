@@ -160,7 +160,7 @@ void EmbeddedServer::submit(const Request& request, Done done) {
     lock.unlock();
     done(malformed != nullptr ? *malformed : refusal());
   } else if (const auto* const change = std::get_if<kv::MemberChange>(&request)) {
-    server_->host().change_members(*change, std::move(done));
+    server_->change_members(*change, std::move(done));
   } else {
     server_->host().submit(std::get<kv::Command>(request), std::move(done));
   }

@@ -145,7 +145,8 @@ class Node {
 
   /// These wait until the change is done. Call them at the leader, if there is one, and repeat them
   /// after `unavailable` or `unknown`. The new node runs at `address`, with Options::join and an
-  /// empty folder. Neither change is ever forced.
+  /// empty folder. Neither change is ever forced. A node with neither Options::join nor another
+  /// peer refuses add_member().
   Reply add_member(std::uint32_t number, std::string_view address);
   Reply remove_member(std::uint32_t number);
   Reply transfer_leadership(std::uint32_t number);

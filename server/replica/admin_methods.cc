@@ -14,20 +14,20 @@
 namespace kv::server {
 namespace {
 
-void serve_members(rpc::Dispatcher& dispatcher, host::ReplicaHost& host, rpc::Callers callers) {
+void serve_members(rpc::Dispatcher& dispatcher, const ReplicaParts& parts, rpc::Callers callers) {
   dispatcher.serve_late(members_change, {.callers = callers},
-                        [&host](const rpc::CallContext&, const MemberChange& change,
-                                std::function<void(const Reply&)> answer) {
+                        [&parts](const rpc::CallContext&, const MemberChange& change,
+                                 std::function<void(const Reply&)> answer) {
                           if (change.verb == MemberVerb::resign) {
                             return answer({.status = Status::bad_request,
                                            .why = "resign can't be requested over RPC: a replica "
                                                   "resigns by itself when it is stopped"});
                           }
-                          host.change_members(change, std::move(answer));
+                          parts.change_members(change, std::move(answer));
                         });
   dispatcher.serve(
       members_list, {.callers = callers},
-      [&host](const rpc::CallContext&, const rpc::Nothing&) { return host.members(); });
+      [&parts](const rpc::CallContext&, const rpc::Nothing&) { return parts.replica->members(); });
 }
 
 void serve_roles(rpc::Dispatcher& dispatcher, host::ReplicaHost& host, rpc::Callers callers) {
@@ -96,7 +96,7 @@ void serve_admin_methods(ReplicaParts& parts) {
   // These methods can stop a cluster, or show its members and data. So they need a peer's trust.
   const rpc::Callers callers =
       parts.flags.secret_file.empty() ? rpc::Callers::all : rpc::Callers::trusted;
-  serve_members(parts.dispatcher, *parts.replica, callers);
+  serve_members(parts.dispatcher, parts, callers);
   serve_roles(parts.dispatcher, *parts.replica, callers);
   serve_backups(parts.dispatcher, *parts.replica, callers,
                 {.phase = static_cast<std::uint32_t>(parts.program.phase),

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "common/os/disk/directory_owner.h"
+
 namespace kv::server {
 namespace {
 
@@ -77,6 +79,15 @@ std::optional<std::string> doubt_about_rpc(const host::ServerFlags& flags,
 
 }  // namespace
 
+bool names_others(const host::ServerFlags& flags) {
+  return std::ranges::any_of(flags.peers,
+                             [&flags](const host::Peer& peer) { return peer.node != flags.node; });
+}
+
+bool has_lone_flags(const host::ServerFlags& flags) {
+  return !flags.joins && !names_others(flags);
+}
+
 std::string own_entry(const host::ServerFlags& flags) {
   const host::Peer* const own = own_peer(flags);
   return own == nullptr || own->rpc.off ? "" : host::to_text(own->rpc);
@@ -87,6 +98,18 @@ std::string entry_that_differs(const host::ServerFlags& flags, const host::Endpo
   const bool fits = own == nullptr || leads_to(own->rpc, listens) ||
                     (names_wildcard(listens) && own->rpc.port == listens.port);
   return fits || !flags.routes.empty() ? "" : own_entry(flags);
+}
+
+Result<> check_peers_name_self(const host::ServerFlags& flags) {
+  // A replica that founds nothing can tell the others its --rpc address itself.
+  const bool is_optional = (flags.joins || host::has_owner(flags.data)) && flags.rpc.port != 0;
+  if (flags.peers.empty() || own_peer(flags) != nullptr || is_optional) {
+    return {};
+  }
+  return Error{
+      fmt::format("--peers: does not name --node {0}: add {0}=HOST:PORT, or give this replica's "
+                  "number with --node",
+                  flags.node.value)};
 }
 
 Result<> check_rpc_is_own(const host::ServerFlags& flags) {

@@ -30,6 +30,10 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   ReplicaFlags settings;
   ReplayFlags replay;
   host::Flags flags{program.name, program.purpose};
+  flags.finally([&] {  // first, because the checks of declare() depend on it
+    settings.replays = !replay.file.empty();
+    return Result<>{};
+  });
   declare(flags, program, settings);
   host::fit_memory_max(flags, program.phase, settings.server);
   flags.topic("Cluster and disk");
@@ -45,7 +49,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  if (!replay.file.empty()) {
+  if (settings.replays) {
     replay.syncs = settings.server.sync != "never";
     return replay_recording(program, replay);
   }

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/core/joined.h"
-#include "common/os/disk/directory_owner.h"
 #include "server/replica/flag_mistakes.h"
 
 namespace kv::server {
@@ -23,9 +22,21 @@ Result<> check_failing_roles(const ReplicaProgram& program, const ReplicaFlags& 
   return {};
 }
 
-bool names_others(const host::ServerFlags& server) {
-  return std::ranges::any_of(
-      server.peers, [&server](const host::Peer& peer) { return peer.node != server.node; });
+/// --found opens no port, so --rpc does not count. --replay opens neither a port nor the directory.
+Result<> check_addresses(const ReplicaFlags& flags) {
+  const host::ServerFlags& server = flags.server;
+  if (flags.replays) {
+    return {};
+  }
+  if (Result<> named = check_peers_name_self(server); !named) {
+    return named;
+  }
+  if (!flags.founds) {
+    return check_rpc_is_own(server);
+  }
+  return !server.peers.empty() && own_entry(server).empty()
+             ? Error{"--found: --peers must name all founders, including this replica"}
+             : Result<>{};
 }
 
 void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
@@ -90,10 +101,8 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic("Passwords and TLS");
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
-  flags.finally([&] {
-    return names_others(target.server) || target.server.joins ? check_safe_with_peers(target)
-                                                              : Result<>{};
-  });
+  flags.finally(
+      [&] { return has_lone_flags(target.server) ? Result<>{} : check_safe_with_peers(target); });
   flags.topic("Limits and timeouts");
   flags.add("--connections-max", target.connections_max, {.least = 1},
             "connections at once, of TCP and of RPC; more are refused");
@@ -117,18 +126,9 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.topic({});
   flags.finally([&] { return program.fit_answer_timeout(flags, target.answer_timeout); });
   flags.finally([&] { return check_failing_roles(program, target); });
-  flags.finally([&] { return check_rpc_is_own(target.server); });
+  flags.finally([&] { return check_addresses(target); });
   flags.finally([&]() -> Result<> {
-    const host::ServerFlags& server = target.server;
-    if (target.founds && !server.peers.empty() && own_entry(server).empty()) {
-      return Error{"--found: --peers must name all founders, including this replica"};
-    }
-    if (server.joins && !target.founds && !names_others(server) && !host::holds_data(server.data)) {
-      return Error{
-          "--join: --peers has no other node: name the cluster's members in --peers, or "
-          "leave --join out"};
-    }
-    return server.joins && !program.members_change
+    return target.server.joins && !program.members_change
                ? Error{"--join: the members of " + program.name +
                        " cannot change, so leave --join out"}
                : Result<>{};

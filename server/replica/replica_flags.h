@@ -25,8 +25,9 @@ struct ReplicaFlags {
   Duration answer_timeout = std::chrono::seconds{5};
   Duration drain_timeout = std::chrono::seconds{5};
   std::uint64_t feature_level_max = newest_feature_level;
-  bool founds = false;  // --found: only prepare the directory (founding.h), and serve nothing
-  std::string record;   // a folder for recordings; empty: none
+  bool founds = false;   // --found: only prepare the directory (founding.h), and serve nothing
+  bool replays = false;  // --replay: only read a recording, and serve nothing
+  std::string record;    // a folder for recordings; empty: none
   /// Receives advice on what is wrong with the cluster and what to do. It is called on another
   /// thread, with one line at a time. The log has the same lines: `event=advice`, and the warnings
   /// about access.

@@ -76,12 +76,15 @@ std::string founders_text(const host::ServerFlags& server) {
 
 /// A replica on a directory without data can't tell a new cluster from a forgotten mount. So a
 /// replica with peers founds a cluster only if --found has prepared the directory for a cluster
-/// with peers. `prepared` are the founders that --found has stored. The check writes nothing.
+/// with peers. A replica with --join needs a peer that can add it, unless --found has prepared the
+/// directory. `prepared` are the founders that --found has stored. The check writes nothing.
 Result<> refuse_unplanned_founding(host::Disk& disk, const host::ServerFlags& server,
                                    const std::vector<NodeId>& prepared) {
   const auto is_other = [&server](NodeId node) { return node != server.node; };
-  if (std::ranges::none_of(server.peers, is_other, &host::Peer::node) ||
-      std::ranges::any_of(prepared, is_other) || (server.joins && prepared.empty())) {
+  const bool has_peers = names_others(server);
+  const bool is_planned = prepared.empty() ? has_lone_flags(server) || (server.joins && has_peers)
+                                           : !has_peers || std::ranges::any_of(prepared, is_other);
+  if (is_planned) {
     return {};
   }
   const Result<bool> has_data = has_replica_data(disk, server.data);
@@ -92,6 +95,13 @@ Result<> refuse_unplanned_founding(host::Disk& disk, const host::ServerFlags& se
     return {};
   }
   const std::string directory = host::anchored(server.data);
+  if (!has_peers) {
+    return Error{fmt::format(
+        "--join: --peers has no other node, and {} has no data. If this replica had data, check "
+        "--data and that its disk is mounted. If the replica is new in a running cluster, or has "
+        "lost its disk, name a member in --peers. Only for a new store: first run it with --found",
+        directory)};
+  }
   if (!prepared.empty()) {
     return Error{fmt::format(
         "--found has prepared {} for a cluster of this node alone, but --peers names other nodes. "
@@ -377,6 +387,9 @@ Result<> ReplicaParts::find_founders() {
   }
   founded_by_step = !noted->empty();
   founders = founded_by_step ? *noted : founders_of(server);
+  if (founders.empty()) {  // --join without another peer, as for a lone server that is to grow
+    founders = first_founders(disk, server.data);
+  }
   if (auto first = first_start_on(disk, server.data);
       first && program.members_change && !server.joins && first->line != founders_text(server)) {
     founders = first->founders;
@@ -498,16 +511,21 @@ Result<> ReplicaParts::accept_peers() {
       return ok;
     }
   }
-  if (!other_first_start) {
-    doubt_about_peers = doubt_about_strangers(server, founders, members);
-    return {};
-  }
-  auto doubt = judge_other_peers(server, *other_first_start, members);
+  auto doubt = other_first_start ? judge_other_peers(server, *other_first_start, members)
+                                 : doubt_about_strangers(server, founders, members);
   if (!doubt) {
     return doubt.error();
   }
   doubt_about_peers = std::move(*doubt);
-  return {};
+  return check_flags_of_member(server, members);
+}
+
+void ReplicaParts::change_members(const MemberChange& change,
+                                  std::function<void(const Reply&)> done) const {
+  if (Result<> allowed = check_may_grow(flags.server, change, replica->members()); !allowed) {
+    return done({.status = Status::bad_request, .why = allowed.error().message});
+  }
+  replica->change_members(change, std::move(done));
 }
 
 host::ReplicaHost::Options ReplicaParts::host_options(Random& chance) {
@@ -637,6 +655,11 @@ ReplicaServer::ReplicaServer(const ReplicaProgram& program, const ReplicaFlags& 
 
 host::ReplicaHost& ReplicaServer::host() {
   return *static_cast<ReplicaParts&>(parts()).replica;
+}
+
+void ReplicaServer::change_members(const MemberChange& change,
+                                   std::function<void(const Reply&)> done) {
+  static_cast<ReplicaParts&>(parts()).change_members(change, std::move(done));
 }
 
 void ReplicaServer::await_changes(const WatchRequest& request, rpc::OpenWatches::Done done) {

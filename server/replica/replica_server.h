@@ -37,6 +37,8 @@ class ReplicaServer : public Server {
   ReplicaServer(const ReplicaProgram& program, const ReplicaFlags& flags);
 
   host::ReplicaHost& host();
+  /// Changes the members, like the RPC method members.change. Calls `done` once, on any thread.
+  void change_members(const MemberChange& change, std::function<void(const Reply&)> done);
   /// Waits for changes, like the RPC method kv.watch. Calls `done` once, on any thread.
   void await_changes(const WatchRequest& request, std::function<void(const WatchReply&)> done);
   bool connected(NodeId peer) const;

@@ -1,8 +1,10 @@
 // What phases 3 to 5 add to a server. Only files in this folder may include this header.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -51,12 +53,15 @@ struct ReplicaParts final : Server::Parts {
   void on_members(const MemberList& members);
   std::vector<host::ReplicaGauge> guarded_gauges();
   Result<> accept_peers();
+  /// Passes an operator's change to the replica, unless the flags forbid it.
+  void change_members(const MemberChange& change, std::function<void(const Reply&)> done) const;
   std::string owner() const {
     return owner_line(static_cast<std::uint32_t>(program.phase), flags.server.node, flags.cluster);
   }
   bool joins() const {
     return other_first_start ? other_first_start->founders.empty()
-                             : flags.server.joins && !founded_by_step;
+                             : flags.server.joins && !founded_by_step &&
+                                   !std::ranges::contains(founders, flags.server.node);
   }
   RpcPeerTransport::Options transport_options(std::uint64_t seed);
   void on_listed(const Handshake& own, const DisksOfCluster& list);

@@ -59,7 +59,6 @@ def test_a_program_refuses_an_unknown_flag(box, name):
     (5, "--snapshot-every 0", "--snapshot-every: 0"),
     (5, "--snapshot-every off", "2GiB, or auto"),
     (5, "--peers 1={address},2={address}", "--peers: address {address} is there twice"),
-    (5, "--join", "--join: --peers has no other node"),
 ])
 def test_a_server_refuses_a_wrong_flag_with_the_reason(box, phase, words, reason):
     address = box.free_address()

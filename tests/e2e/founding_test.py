@@ -123,6 +123,10 @@ def test_after_the_step_the_same_flags_found_once_and_never_on_a_lost_disk(repli
     assert one.ask("GET from").startswith("UNAVAILABLE")
 
 
+def test_the_step_opens_no_port_so_the_default_of_rpc_may_be_the_address_of_another_founder(replicas):
+    assert found(replicas, 2, rpc=None, peers="1=127.0.0.1:7111,2=127.0.0.1:7112") == 0
+
+
 @pytest.mark.parametrize("size", [1])
 def test_a_lone_founder_starts_with_join_only_on_the_directory_of_the_step(replicas):
     assert found(replicas, 1, join=True) == 0

@@ -2,6 +2,7 @@
 import pytest
 
 from harness.members import ADD, REMOVE, change
+from harness.replicas import found
 
 pytestmark = [pytest.mark.deep, pytest.mark.parametrize("phase", [3, 4, 5])]
 
@@ -34,7 +35,8 @@ def test_a_new_node_takes_data_only_from_the_cluster_that_adds_it(box, replicas)
     foreign, dead = replicas.start_all()
     foreign.comes_to_answer("PUT whose of-the-other-cluster", "OK$")
     ours_at, new_at = box.free_address(), box.free_address()
-    ours = replicas.start(8, node=1, rpc=ours_at, peers=f"1={ours_at}")
+    found(box, replicas.phase, 1, f"1={ours_at}", "data8")
+    ours = replicas.start(8, node=1, rpc=ours_at, peers=f"1={ours_at}", join=True)
     ours.comes_to_answer("PUT whose ours", "OK$")
     # It has the number of a dead member of the other cluster, and only that cluster's address.
     dead.kill()

@@ -1,6 +1,7 @@
 """Replicas that were recorded (--record) under load, with kill -9 and crashes of roles, answer alike in a replay."""
 import collections
 import re
+import shutil
 
 import pytest
 
@@ -61,3 +62,16 @@ def test_a_recording_that_was_cut_short_replays_as_far_as_it_goes(box, recorded)
 
 def test_what_is_no_recording_is_refused_in_one_line(box):
     assert box.quintet("replay", box.write("none", "no recording\n"), status=1).complaint()
+
+
+@pytest.mark.parametrize("size", [2])
+def test_a_replay_needs_no_data_directory(box, replicas):
+    """A server takes each of these flags only on a directory with data."""
+    replicas.start_all()
+    replicas.works()
+    for flags in {"peers": None, "join": True}, {"peers": replicas.peers({2: None})}:
+        assert replicas.start(2, record="recorded", **flags).stop() == 0
+    shutil.rmtree(box / "data2")
+    first, second = box.folder.glob("recorded/*.recording")
+    for recording in first, second:
+        box.quintet("replay", recording)

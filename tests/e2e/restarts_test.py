@@ -92,7 +92,7 @@ def test_a_member_restarts_with_the_founders_or_the_members_or_some_of_them(box,
     replicas.works()
     for node, peers in (1, replicas.peers()), (4, replicas.peers()), (1, only_two), (4, None), (1, all_founders):
         assert replicas[node].stop() == 0
-        restarted = replicas.start(node, peers=peers)
+        restarted = replicas.start(node, peers=peers, join=peers is None)
         replicas.works()
         assert restarted.log.count("adds no member|cluster of its own") == 0, (node, peers)
 

@@ -172,6 +172,8 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_leads_and_is_removed) {
   Nodes world{Protocol::raft, 2};
   Options founder = world.options(1);
   founder.peers.erase(2);
+  founder.join = true;
+  BOOST_REQUIRE(Node::found(founder));
   Options joiner = world.options(2);
   joiner.join = true;
   Node& one = world.open(founder);
@@ -188,6 +190,35 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_leads_and_is_removed) {
   BOOST_REQUIRE(succeeds([&] { return two.transfer_leadership(1); }));
   BOOST_REQUIRE(succeeds([&] { return one.remove_member(2); }));
   BOOST_TEST(kv::eventually([&] { return one.members() == std::vector{both.front()}; }));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_with_neither_join_nor_another_peer_stays_alone) {
+  for (const Protocol protocol : all_protocols) {
+    Nodes world{protocol, 2};
+    Options lone = world.options(1);
+    lone.peers.erase(2);
+    Options joiner = world.options(2);
+    joiner.join = true;
+    world.open(lone);
+    world.open(joiner);
+    world.wait_until_served(1);
+    const Reply refused = world[1].add_member(2, joiner.peers[2]);
+    BOOST_TEST((refused.status == Status::bad_request));
+    BOOST_TEST(refused.why.contains("Restart node 1 with --join"), refused.why);
+
+    world[1].close();
+    Options growing = lone;
+    growing.join = true;
+    Node& one = world.open(growing);
+    BOOST_REQUIRE(
+        kv::eventually([&] { return one.add_member(2, joiner.peers[2]).status == Status::ok; }));
+    one.close();
+    for (const Options& options : {lone, Options{.protocol = protocol, .data = lone.data}}) {
+      const auto reopened = Node::open(options);
+      BOOST_REQUIRE(!reopened);
+      BOOST_TEST(reopened.error().message.contains("Restart node 1 with --join"));
+    }
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_hands_over_when_it_is_closed) {

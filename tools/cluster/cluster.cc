@@ -164,6 +164,12 @@ Result<> Cluster::launch(NodeId node) {
   }
   seat_of(node).has_lost_disk =
       founded_ && has_peers(plan().phase) && !seat_of(node).is_new && lacks_data(plan(), node);
+  if (seat_of(node).has_lost_disk && plan().replicas == 1 && members() == first_nodes(1)) {
+    // No other member has the data, so the lone founder begins an empty store.
+    if (Result<> founded = found_empty_folders(plan()); !founded) {
+      return founded;
+    }
+  }
   const ReplicaProcess::Launch launch{
       .program = plan().program,
       .arguments = arguments_of(plan(), node, company_of(node),

@@ -125,7 +125,8 @@ std::string members_file(const Plan& plan) {
 
 Company founders_company(const Plan& plan, bool through_proxy) {
   return {.peers = first_nodes(plan.replicas),
-          .routes = first_nodes(through_proxy ? replicas_max : 0)};
+          .routes = first_nodes(through_proxy ? replicas_max : 0),
+          .joins = plan.replicas == 1};  // or the lone founder would refuse `add`
 }
 
 std::string server_flag_of(const Plan& plan, const std::string& flag) {

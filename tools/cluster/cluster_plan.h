@@ -47,7 +47,7 @@ struct Plan {
 
 /// What a replica is told about the others when it starts.
 struct Company {
-  std::vector<NodeId> peers;   // --peers: the founders; or, if it joins, all current members
+  std::vector<NodeId> peers;  // --peers: the founders; or all current members, if it founds nothing
   std::vector<NodeId> routes;  // --routes: all possible nodes, if only the proxy can reach them
   bool joins = false;
 };

@@ -8,7 +8,6 @@
 
 #include "common/core/check.h"
 #include "common/core/joined.h"
-#include "common/os/disk/directory_owner.h"
 #include "common/os/process/descriptor.h"
 #include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/limits/processors.h"
@@ -275,8 +274,8 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
   flags.add("--peers", target.peers, "the RPC addresses of all replicas, this one among them");
   if (phase >= Phase::two_phase) {
     flags.add_switch("--join", target.joins,
-                     "on a directory without data: start, and wait until this replica is added to "
-                     "its peers' cluster");
+                     "on a directory without data: wait until this replica is added to its peers' "
+                     "cluster, and never begin an empty store");
     flags.add("--routes", target.routes, "addresses of other replicas for this replica only");
   }
   flags.add("--data", target.data, "journal and snapshots; by default data/phaseN/nodeN", "DIR");
@@ -290,20 +289,12 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
             "a role stops after a random time (mean UP) and restarts after another (mean DOWN); "
             "roles: " +
                 known + "all. With none, no role fails");
-  flags.finally([&target, phase]() -> Result<> {
-    const std::string node = std::to_string(target.node.value);
+  flags.finally([&target, phase] {
     if (target.data.empty()) {
-      target.data = "data/phase" + std::to_string(static_cast<int>(phase)) + "/node" + node;
+      target.data = "data/phase" + std::to_string(static_cast<int>(phase)) + "/node" +
+                    std::to_string(target.node.value);
     }
-    const bool named =
-        std::ranges::find(target.peers, target.node, &Peer::node) != target.peers.end();
-    // A replica that founds nothing can tell the others its --rpc address itself.
-    const bool is_optional = (target.joins || has_owner(target.data)) && target.rpc.port != 0;
-    if (!target.peers.empty() && !named && !is_optional) {
-      return Error{"--peers: does not name --node " + node + ": add " + node +
-                   "=HOST:PORT, or give this replica's number with --node"};
-    }
-    return {};
+    return Result<>{};
   });
 }
 

@@ -131,8 +131,9 @@ Result<> check_lone_restore(NodeId self, const std::string& directory,
       directory + " was restored without --peers, so " + node_text(self) +
       " is a cluster of its own. But --peers names other nodes. To found a cluster with them, "
       "move the directory away, and restore again with the same --peers at each: that loses "
-      "what this node has written since. To keep this store, give --peers only this node; then "
-      "start the others with --join and an empty --data, and use `quintet ctl add`"};
+      "what this node has written since. To keep this store, give --peers only this node, and "
+      "give --join; then start the others with --join and an empty --data, and use `quintet ctl "
+      "add`"};
 }
 
 }  // namespace kv

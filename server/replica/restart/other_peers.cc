@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "server/replica/flag_mistakes.h"
 #include "server/replica/replica_server_parts.h"
 
 namespace kv::server {
@@ -18,6 +19,19 @@ std::vector<NodeId> strangers_in(const host::ServerFlags& flags,
            std::ranges::find(members.members, node, &Member::node) != members.members.end();
   });
   return strangers;
+}
+
+bool is_only_member(NodeId self, const MemberList& members) {
+  return std::ranges::all_of(members.members,
+                             [self](const Member& member) { return member.node == self; });
+}
+
+/// The common end of both refusals of a lone server's flags.
+std::string advice_for_lone_flags(const host::ServerFlags& flags) {
+  return fmt::format(
+      "flags have neither --join nor another node in --peers. If its disk were not mounted, such "
+      "flags would begin a second cluster. Restart node {} with --join{}",
+      flags.node.value, flags.rpc.off ? ", and give it an address with --peers and --rpc" : "");
 }
 
 }  // namespace
@@ -35,9 +49,8 @@ Result<std::optional<std::string>> judge_other_peers(const host::ServerFlags& fl
                     "was a mistake, delete the directory with all its data",
                     flags.data, first.line, founders_line(named))};
   }
-  const bool is_alone = std::ranges::all_of(
-      members.members, [&flags](const Member& member) { return member.node == flags.node; });
-  if (flags.rpc.off && !is_alone) {
+  const bool is_alone = is_only_member(flags.node, members);
+  if (flags.rpc.off && !is_alone && names_others(flags)) {
     return Error{flags.data +
                  " belongs to a cluster with other members: give this replica an address, with "
                  "--peers and --rpc"};
@@ -67,6 +80,25 @@ std::optional<std::string> doubt_about_strangers(const host::ServerFlags& flags,
       "while this replica was down. Otherwise use `quintet ctl add`, because --peers adds no "
       "member. If these nodes are running, they may belong to another cluster with other data",
       founders_line(strangers), flags.data);
+}
+
+Result<> check_flags_of_member(const host::ServerFlags& flags, const MemberList& members) {
+  if (!has_lone_flags(flags) || is_only_member(flags.node, members)) {
+    return {};
+  }
+  return Error{fmt::format("{} belongs to a cluster with other members, but this replica's {}",
+                           flags.data, advice_for_lone_flags(flags))};
+}
+
+Result<> check_may_grow(const host::ServerFlags& flags, const MemberChange& change,
+                        const MemberList& members) {
+  const bool adds_other = change.verb == MemberVerb::add && change.node != flags.node;
+  // A replica whose members can't change has no list, and gives that reason itself.
+  if (!adds_other || !has_lone_flags(flags) || members.members.empty()) {
+    return {};
+  }
+  return Error{fmt::format("node {} adds no member, because its {}. Then add node {} again",
+                           flags.node.value, advice_for_lone_flags(flags), change.node.value)};
 }
 
 }  // namespace kv::server

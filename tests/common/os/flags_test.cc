@@ -399,16 +399,6 @@ BOOST_AUTO_TEST_CASE(help_lists_the_roles_of_this_server_and_no_others) {
   BOOST_TEST(!help.contains("coordinator"), help);
 }
 
-BOOST_AUTO_TEST_CASE(a_replica_that_its_peers_do_not_name_is_refused) {
-  Flags flags{"phase5_server", ""};
-  ServerFlags server;
-  add_server_flags(flags, Phase::raft, server);
-  const Outcome outcome = parse(flags, {"--node", "2", "--peers", "1=a:1,3=c:1"});
-  BOOST_TEST(outcome.error ==
-             "phase5_server: --peers: does not name --node 2: add 2=HOST:PORT, or give this "
-             "replica's number with --node (see --help)\n");
-}
-
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::host
