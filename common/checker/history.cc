@@ -11,6 +11,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "common/checker/json_break.h"
 #include "common/core/utf8.h"
 #include "common/kv/names.h"
 
@@ -30,6 +31,8 @@ constexpr const char* results =
 bool is_same_but_for_case(std::string_view one, std::string_view other) {
   return std::ranges::equal(one, other, {}, lower_case, lower_case);
 }
+
+constexpr double exact_max = 9007199254740992.0;  // 2^53: larger doubles are not exact
 
 /// The fields of one line. `why` keeps the first error.
 class Fields {
@@ -111,7 +114,6 @@ class Fields {
       const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
       return !text.empty() && failure == std::errc{} && end == text.data() + text.size();
     }
-    constexpr double exact_max = 9007199254740992.0;  // 2^53: larger doubles are not exact
     boost::system::error_code error;
     number = value.to_number<Number>(error);
     return !error && (!value.is_double() || std::abs(value.get_double()) <= exact_max);
@@ -203,6 +205,43 @@ void read_fields(Fields& fields, Operation& operation) {
   }
 }
 
+/// Whether this field's number is too large for 64 bits with a sign, and may have lost digits.
+bool has_long_number(const json::key_value_pair& field) {
+  const json::value& value = field.value();
+  return value.is_uint64() || (value.is_double() && std::abs(value.get_double()) > exact_max);
+}
+
+/// Turns each integer in the valid JSON `line` into a text, which keeps any number of digits.
+std::string with_integers_as_texts(std::string_view line) {
+  std::string result;
+  for (bool is_in_text = false; !line.empty();) {
+    const std::size_t number = is_in_text ? 0 : line.find_first_not_of("+-.0123456789Ee");
+    const std::string_view part = line.substr(0, number > 0 ? number : line[0] == '\\' ? 2 : 1);
+    const bool is_integer = number > 0 && part.find_first_of(".Ee") == part.npos;
+    result.append(is_integer ? 1 : 0, '"').append(part).append(is_integer ? 1 : 0, '"');
+    is_in_text = is_in_text != (part == "\"");
+    line.remove_prefix(part.size());
+  }
+  return result;
+}
+
+std::string why_no_object(std::string_view line) {
+  if (!is_utf8(line)) {
+    return "is not UTF-8: save the file as UTF-8";
+  }
+  const std::optional<JsonBreak> found =
+      json_break_in(line, "operation", json::parse_options{}.max_depth);
+  if (!found || line.find('{') != line.find_first_not_of(" \t")) {
+    return R"(no JSON object: a history is one JSON object a line, as {"op":"get","key":"k",)"
+           R"("value":"v","call":10,"return":20,"result":"ok"})";
+  }
+  const auto characters = std::ranges::count_if(line.substr(0, found->offset), [](char byte) {
+    return (static_cast<unsigned char>(byte) & 0xc0U) != 0x80U;
+  });
+  return "no JSON object: it breaks at column " + std::to_string(characters + 1) + ": " +
+         found->cause;
+}
+
 }  // namespace
 
 void append_json(Bytes& out, const Operation& operation) {
@@ -235,13 +274,12 @@ Result<> read_operation(ByteView line, Operation& operation) {
   unsigned char buffer[4096];
   json::monotonic_resource memory{buffer, sizeof buffer};
   boost::system::error_code error;
-  const json::value read = json::parse({line.data(), line.size()}, error, &memory);
+  json::value read = json::parse({line.data(), line.size()}, error, &memory);
   if (error || !read.is_object()) {
-    return Error{
-        is_utf8(line)
-            ? R"(no JSON object: a history is one JSON object a line, as {"op":"get","key":"k",)"
-              R"("value":"v","call":10,"return":20,"result":"ok"})"
-            : "is not UTF-8: save the file as UTF-8"};
+    return Error{why_no_object(line)};
+  }
+  if (std::ranges::any_of(read.get_object(), has_long_number)) {
+    read = json::parse(with_integers_as_texts(line), &memory);
   }
   operation = Operation{};
   Fields fields{read.get_object()};

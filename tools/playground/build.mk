@@ -9,7 +9,7 @@ headers := /usr/include
 folders := common/kv common/wire common/store common/storage common/replica common/checker common/sim \
   phase3_2pc phase4_paxos phase5_raft tools/playground
 left_out := $(addprefix %/,sharded_store.cc change_feed.cc watch.cc resuming_watch.cc \
-  runner.cc note_files.cc history.cc swarm.cc shrink.cc \
+  runner.cc note_files.cc history.cc json_break.cc swarm.cc shrink.cc \
   search.cc server/program.cc) \
   $(addsuffix /%,common/store/service common/replica/threads common/sim/dialects common/sim/draw common/sim/program \
     phase4_paxos/threads phase5_raft/cs3700)

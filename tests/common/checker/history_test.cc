@@ -134,6 +134,27 @@ BOOST_AUTO_TEST_CASE(a_line_that_is_no_operation_is_named_with_what_is_wrong) {
              "line 1: \"result\" is not possible for this op");
 }
 
+BOOST_AUTO_TEST_CASE(invalid_json_is_named_with_its_column_and_cause) {
+  const std::string begin = "line 1: no JSON object: it breaks at column ";
+  BOOST_TEST(refusal_of(R"({"é":NaN})") == begin + "6: NaN is not a valid JSON value");
+  BOOST_TEST(refusal_of(R"({"a":1, })") == begin + "9: JSON allows no trailing comma before }");
+  BOOST_TEST(refusal_of(R"({'a':1})") == begin + "2: JSON has double quotes");
+  BOOST_TEST(refusal_of(R"({"a":1},)") == begin + "8: more text follows the operation");
+}
+
+BOOST_AUTO_TEST_CASE(an_integer_of_any_size_counts_as_its_digits) {
+  Operation read;
+  BOOST_TEST(
+      read_operation(R"({"op":"cas","key":9223372036854775808,"old":"a\"1\\","call":5.0,)"
+                     R"("value":-340282366920938463463374607431768211455,"return":7,"x":true,)"
+                     R"("result":"ok"})",
+                     read)
+          .has_value());
+  BOOST_TEST(read.key == "9223372036854775808");
+  BOOST_TEST(read.expected == R"(a"1\)");
+  BOOST_TEST(read.value == "-340282366920938463463374607431768211455");
+}
+
 BOOST_AUTO_TEST_CASE(text_in_another_encoding_is_told) {
   BOOST_TEST(refusal_of("{\"op\":\"get\",\"key\":\"Z\xfcrich\",\"call\":1}") ==
              "line 1: is not UTF-8: save the file as UTF-8");
