@@ -112,10 +112,11 @@ std::optional<Field> quoted_field(std::string_view text) {
   return until_closing_quote(text, quotes->closing, Backslash::is_text);
 }
 
-/// If all cells of a row are quoted, tabs or semicolons may separate them. Other lines stay.
+/// If all cells of a row are quoted, tabs or semicolons may separate them, and empty cells
+/// may follow. Other lines stay.
 std::string with_commas_between_quoted_cells(std::string_view line) {
   std::string row;
-  for (std::string_view rest = line; !rest.empty();) {
+  for (std::string_view rest = line; rest.find_first_not_of("; \t") != rest.npos;) {
     const std::optional<Field> cell = quoted_field(rest);
     if (!cell) {
       return std::string{line};

@@ -134,6 +134,13 @@ def test_a_script_may_have_every_form_that_a_client_reads(box, encoding, line_en
     assert servers_lines(box).count("event=request") == 3
 
 
+@pytest.mark.parametrize("row", ['"KILL","leader",""', '"KILL";"leader";', "KILL;leader;;", '"KILL"\t"leader"\t""',
+                                 '"KILL",leader,"# why"', "'KILL','leader'", '"KILL leader";;', '"KILL";;'])
+def test_a_fault_may_be_a_spreadsheets_row(box, row):
+    box.write("s", f'\ufeff"PUT";"k";"v"\r\n;;\r\n{row}\r\n"RESTART";;\r\n"EXIT";;\r\n')
+    box.quintet("cluster", "--phase", 1, "--script", "s", "--dry-run")
+
+
 @pytest.mark.parametrize("rest, why", [
     ("PUTT k v", "line 3: an unknown verb"), ("PUT k, v", "line 3: "), ("GET", "line 3: "),
     ("MULTI", "line 3: .*batch"), ("KILL 2", "line 3: the choices are"), ("UDP 5555", "line 3: the choices are"),

@@ -36,11 +36,16 @@ constexpr std::array directives{Directive{"TCP", Kind::tcp},
 constexpr std::string_view list_of_directives =
     "TCP, UDP, DEFAULT, KILL, KILL leader, KILL acceptor and RESTART";
 
-/// In capitals. A comma separates words too, as in a spreadsheet's row.
+/// In capitals, and without a comment. The quotes and separators of a spreadsheet's row count as
+/// blanks.
 std::vector<std::string> words_in(std::string_view line) {
-  std::string text = in_capitals(client::before_comment(line));
-  std::ranges::replace(text, ',', ' ');
-  std::istringstream words{text};
+  std::string text = in_capitals(line);
+  for (const std::string_view mark : {",", ";", "\"", "'", "“", "”", "‘", "’"}) {
+    for (std::size_t at = text.find(mark); at != text.npos; at = text.find(mark, at)) {
+      text.replace(at, mark.size(), mark.size(), ' ');
+    }
+  }
+  std::istringstream words{std::string{client::before_comment(text)}};
   return {std::istream_iterator<std::string>{words}, {}};
 }
 
