@@ -88,6 +88,17 @@ def test_a_single_server_keeps_lifetimes_and_says_that_it_is_ahead(box, phase, t
     server.log.shows("event=time_ahead")
 
 
+def test_a_run_by_hand_names_a_clock_that_was_set_back(box):
+    clock = Clock(box)
+    by_hand = box.start(box.program("quintet"), "run", "--phase", 1, "--base-port", 0, env=clock.env)
+    by_hand.out.shows("Ctrl-C stops it")
+    clock.set(-HOUR_S)
+    by_hand.out.shows("the clock was set back")
+    by_hand.stop()
+    for name in "steps.txt", "server.txt":
+        assert "the clock was set back" in (box / "logs/phase1_sockets" / name).read_text()
+
+
 def test_a_lifetime_keeps_its_length_if_a_clock_that_was_set_back_is_corrected(box):
     clock = Clock(box)
     server = start_server(box, 1, env=clock.env, resp=0)

@@ -59,9 +59,10 @@ class Run:
         self.server(ms, f"totals messages_sent={2 * writes + idle} bytes_sent={20 * writes + idle} syncs={writes + 3} "
                         f"write_messages={2 * writes} write_bytes={20 * writes} write_syncs={writes} {more}", node)
 
-    def save(self):
+    def save(self, sort=True):
         for name, lines in self.files.items():
-            self.box.write(f"{self.folder}/{name}", "".join(sorted(lines, key=lambda line: line.split()[0])))
+            ordered = sorted(lines, key=lambda line: line.split()[0]) if sort else lines
+            self.box.write(f"{self.folder}/{name}", "".join(ordered))
         return self
 
 

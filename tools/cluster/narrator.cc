@@ -18,6 +18,7 @@
 #include "tools/cluster/run_advice.h"
 #include "tools/cluster/run_files.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/model/clock_steps.h"
 #include "tools/logs/steps/server_text.h"
 
 namespace kv::cluster {
@@ -100,6 +101,7 @@ Narrator::Narrator(const Plan& plan)
       clients_(plan),
       steps_{fmt::format("{}/{}", dir_, logs::steps_file_name)},
       client_log_{fmt::format("{}/{}", dir_, client_log_name)} {
+  read_at_ = wall_micros();
   for (std::uint32_t node = 1; node <= replicas_max; ++node) {
     follow(log_file(plan, {node}));
     follow(error_file(plan, {node})).error_output_of = {node};
@@ -166,6 +168,11 @@ void Narrator::print_end() {
 
 void Narrator::read_files() {
   const logs::Micros before = std::exchange(read_at_, wall_micros());
+  if (read_at_ < before) {
+    const std::string sentence = logs::set_back_text({read_at_, before});
+    warn(sentence + ", so steps may be out of order or missing");
+    keep(steps_, "Warning: " + sentence + ",\nso steps may be out of order or missing.\n\n");
+  }
   for (auto& [path, file] : files_) {
     const NewLines lines = new_lines_of(path, file.seen_bytes);
     if (lines.skips) {

@@ -19,10 +19,6 @@ constexpr Micros slewed_max = 10'000;
 /// tag.
 constexpr std::size_t run_bytes = std::string_view{"-120000-x9qap"}.size();
 
-checker::HistoryTime history_time(Micros at) {
-  return checker::HistoryTime{std::chrono::microseconds{at}};
-}
-
 /// Like find_field() for each of `names`, but faster, because it reads `fields` only once.
 template <std::size_t count>
 auto find_fields(std::string_view fields, const std::string_view (&names)[count]) {
@@ -67,7 +63,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::uint64_t line, std::string_v
   Client& asking = client_of(client);
   ClientOperation& open = ended_.mapped();
   open.source = source;
-  open.line = line;
+  open.line = open.request_line = line;
   open.client = asking.name;
   open.operation.client = asking.number;
   open.operation.call = history_time(at);

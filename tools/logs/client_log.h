@@ -22,6 +22,7 @@ struct ClientOperation {
   std::size_t source = 0;  // the `source` that ClientLog::line() got with the request line
   /// The number of the log line with the result, or of the request line if there is no result.
   std::uint64_t line = 0;
+  std::uint64_t request_line = 0;
   std::string_view client;  // the client's name; valid as long as the ClientLog
   Micros latency_us = 0;    // as the client has measured it; set by the result line
 };

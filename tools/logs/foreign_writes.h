@@ -20,6 +20,10 @@ inline Micros micros_of(checker::HistoryTime time) {
   return std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()).count();
 }
 
+inline checker::HistoryTime history_time(Micros at) {
+  return checker::HistoryTime{std::chrono::microseconds{at}};
+}
+
 struct ForeignWrite {
   enum class Source : std::uint8_t {
     /// A server logged the write's request, but no client's file has that request.

@@ -96,6 +96,7 @@ Judgement worse_of(Judgement one, Judgement other) {
 
 Result<> Group::read(const std::string& path) {
   clients_.begin_source();
+  clock_steps_.begin_file();
   file_ = {.path = path, .lines_before = tally_.lines};
   file_.is_default_log = is_default_client_log(path);
   file_.is_borrowed = share_.borrowed.contains(path);
@@ -131,10 +132,14 @@ void Group::finish(const checker::CheckLimits& limits) {
   allow_for_foreign_writes();
   Judgement of_histories = histories_.judge(limits);
   of_histories.clock_offset = wall_ns_ / 1000;
-  judgement_ = worse_of(std::move(of_histories), logged_.judge(limits));
+  judgement_ = worse_of(std::move(of_histories), logged_.judge(limits, clock_steps_.all()));
   notes_ = histories_.doubts();
   std::ranges::copy_if(logged_.doubts(), std::back_inserter(notes_),
                        [this](const auto& why) { return !std::ranges::contains(notes_, why); });
+  if (const std::vector<Interval> times = clock_steps_.times_of_servers(); !times.empty()) {
+    notes_.push_back("by the servers' logs, " + set_back_text(times.front()) +
+                     ", so rates, outages and the order of steps may be wrong");
+  }
   if (repeated_ > 0) {
     notes_.push_back(std::to_string(repeated_) +
                      " lines appear twice, as in copies of a file; each is counted once");
@@ -277,6 +282,7 @@ void Group::log_line(Micros at, std::string_view text) {
   } else {
     file_.has_event = !head.rest.empty();
     if (!seen_.again(text)) {
+      clock_steps_.add(at, text, head, tally_.lines);
       client_line(at, head.name, head.id, head.rest);
     } else if (!file_.is_borrowed && !file_.is_default_log) {
       // The line is a duplicate, so count it for a note to the user. A duplicate in a client's
@@ -298,6 +304,7 @@ void Group::run_line(Micros at, std::string_view text, const LineHead& head) {
     ++repeated_;
     return;
   }
+  clock_steps_.add(at, text, head, tally_.lines);
   if (changes_model) {
     keep(step_of(at, fields_of(text)));
   }
@@ -319,15 +326,15 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   if (const std::string op = text_in(fields, "op"); store_of(op) == RunShare::elsewhere) {
     return event == Event::request ? client_log_.pass_over(client, op) : void();
   }
+  const Micros set_back = client_log_.set_back();
   const ClientLog::Heard heard =
       client_log_.line(at, tally_.lines, client, event, fields, clients_.source());
-  if (client_log_.set_back() > set_back_) {
-    set_back_ = client_log_.set_back();
+  if (client_log_.set_back() > set_back) {
     clients_.begin_source();
-    logged_.doubt({.why = file_and_line() +
-                          ": the clock was set back, so the order of the operations is not "
-                          "known. For a verdict, repeat the run with a new log",
-                   .hides = true});
+    if (!clock_steps_.confirm(at)) {  // as in a sorted log: the step may concern any operation
+      logged_.doubt(
+          {.why = file_and_line() + ": " + JudgedHistory::order_is_unknown, .hides = true});
+    }
   }
   switch (heard) {
     case ClientLog::Heard::nothing:
@@ -392,7 +399,7 @@ void Group::add_logged(const Finished& finished, ClientOperation& logged, std::s
          .key = logged.operation.key,
          .hides = true});
   }
-  logged_.add(logged.operation, logged.line, logged.client);
+  logged_.add(logged.operation, logged.line, logged.client, logged.request_line);
 }
 
 // --- servers' lines ------------------------------------------------------------------------------

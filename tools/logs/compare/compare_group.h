@@ -79,6 +79,7 @@ class Group {
   const Outcomes& outcomes() const { return outcomes_; }
   /// The model of the run, which is complete after end_reading().
   const RunLog& log() const { return log_; }
+  const ClockSteps& clock_steps() const { return clock_steps_; }
   /// Returns the sorted times in which operations() is incomplete, because the clients logged
   /// nothing and the servers logged only a sample of the requests.
   std::vector<Interval> unseen_times() const;
@@ -177,8 +178,8 @@ class Group {
   /// Why lines are missing, and whether they are those of a history.
   std::vector<std::pair<std::string, bool>> missed_;
   ClientLog client_log_;
-  Micros set_back_ = 0;       // the largest backward jump of the clock that client_log_ has found
-  std::int64_t wall_ns_ = 0;  // the wall-clock time at which the current history's clock is 0
+  ClockSteps clock_steps_;
+  std::int64_t wall_ns_ = 0;      // the wall-clock time at which the current history's clock is 0
   checker::Operation operation_;  // the operation of the current line
 
   JudgedHistory histories_;

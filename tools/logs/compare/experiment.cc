@@ -12,7 +12,6 @@
 #include "common/core/utf8.h"
 #include "tools/logs/model/intervals.h"
 #include "tools/logs/steps/operation_scene.h"
-#include "tools/logs/steps/scene_reader.h"
 
 namespace kv::logs {
 namespace {
@@ -101,15 +100,19 @@ bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome&
 }
 
 /// Says whether the key's last put was kept or lost, judging by a read after a restart. Returns an
-/// empty string if another write can explain the read's answer.
+/// empty string if another write, or a step of the clock, can explain the read's answer.
 std::string_view fate_of_put(const Group& run, const KeyState& key, const Outcome& read) {
   const Outcome& put = *key.put;
+  const auto is_unordered = [&](const ClockStep& step) {
+    return overlap(step.when, put.when) || overlap(step.when, read.when);
+  };
   const bool has_found = read.status == Status::ok;
   if (has_found && (!put.value || !read.value || put.value == read.value)) {
     return "kept";
   }
   if ((has_found ? key.stored_until : key.erased_until) >= put.when.begin ||
-      is_explained_by_others(run, put, read)) {
+      is_explained_by_others(run, put, read) ||
+      std::ranges::any_of(run.clock_steps().all(), is_unordered)) {
     return {};
   }
   if (run.phase() == 1 || run.phase() == 2) {
@@ -176,52 +179,64 @@ PlayedLine played_line_of(const Step& played, const Step& request, const Step& e
 }
 
 void mark_as_lost(const Outcome& read, bool is_expected, PlayedScript& script) {
-  const auto line =
-      std::ranges::lower_bound(script.lines, read.when.end, {}, &PlayedLine::ended_at);
-  if (line != script.lines.end() && line->ended_at == read.when.end &&
-      read.status == Status::not_found) {
+  const auto line = std::ranges::find(script.lines, read.when.end, &PlayedLine::ended_at);
+  if (line != script.lines.end() && read.status == Status::not_found) {
     line->result = "lost";
     line->reason = std::string{"NOT_FOUND, although a write was acknowledged"} +
                    (is_expected ? ": phases 1 and 2 have no disk" : "");
   }
 }
 
+/// Returns the lines with these events from the run's file `name`. They keep the file's order,
+/// which is right even if the clock was set back. The run has a note about a file that can't be
+/// read.
+std::vector<Step> steps_in(const Group& run, std::string_view name, bool (*is_wanted)(Event)) {
+  std::vector<std::string> files = run.files().readable;
+  std::erase_if(files, [name](const std::string& path) { return !path.ends_with(name); });
+  std::vector<Step> steps;
+  SeenLines seen;
+  static_cast<void>(read_timed_lines(files, [&](Micros at, std::string_view line) {
+    if (is_wanted(head_of(fields_of(line)).id) && !seen.again(line)) {
+      steps.push_back(step_of(at, fields_of(line)));
+    }
+  }));
+  return steps;
+}
+
 }  // namespace
 
 PlayedScript script_in(const Group& run) {
   PlayedScript script{.folder = escaped(run.folder())};
-  const auto lines_of = [&run](std::string_view name) {
-    std::vector<std::string> files = run.files().readable;
-    std::erase_if(files, [name](const std::string& path) { return !path.ends_with(name); });
-    Result<std::vector<TimedLine>> lines = lines_in(files);
-    return lines ? std::move(*lines) : std::vector<TimedLine>{};  // the run has a note about that
-  };
-  std::vector<TimedLine> lines = lines_of("/cluster.log");
-  if (std::ranges::none_of(lines, [](const TimedLine& line) {
-        return head_of(fields_of(line.text)).id == Event::script_line;
-      })) {
+  const std::vector<Step> played =
+      steps_in(run, "/cluster.log", [](Event event) { return event == Event::script_line; });
+  if (played.empty()) {
     return script;  // the client's log of a load can be large
   }
-  const std::vector<TimedLine> of_client = lines_of("/client.log");
+  const std::vector<Step> of_client = steps_in(run, "/client.log", [](Event event) {
+    return event == Event::request || ends_an_operation(event);
+  });
   if (of_client.empty()) {
     return script;  // only the client logs the results, and other users can't read its log
   }
-  lines.append_range(of_client);
-  std::ranges::stable_sort(lines, {}, &TimedLine::at);
-  Step request;
-  Step end;
-  for (const TimedLine& line : lines) {
-    Step step = step_of(line.at, fields_of(line.text));
-    if (step.author == Author::client &&
-        (step.id == Event::request || ends_an_operation(step.id))) {
-      (step.id == Event::request ? request : end) = std::move(step);
-    } else if (step.id == Event::script_line && step.phase == run.phase()) {
-      if (!script.lines.empty() && number_in(step, "line") <= script.lines.back().number) {
+  const bool has_clock_step = !run.clock_steps().all().empty();
+  auto next = of_client.begin();
+  for (const Step& line : played) {
+    Step request;
+    Step end;
+    // A line follows its operation at once. Earlier operations are those of other clients, or of
+    // an interrupted script. After a step of the clock, later operations have earlier times too.
+    while (next != of_client.end() && field_of(line, "kind") == "operation" &&
+           (end.at == 0 ? has_clock_step || next->at <= line.at
+                        : Interval{end.at, line.at}.has(next->at))) {
+      (next->id == Event::request ? request : end) = *next;
+      ++next;
+    }
+    if (line.phase == run.phase()) {
+      if (!script.lines.empty() && number_in(line, "line") <= script.lines.back().number) {
         script.lines.clear();  // another script has begun in the same folder
       }
-      script.length = number_in(step, "lines");
-      script.lines.push_back(
-          played_line_of(step, std::exchange(request, {}), std::exchange(end, {})));
+      script.length = number_in(line, "lines");
+      script.lines.push_back(played_line_of(line, request, end));
     }
   }
   return script;

@@ -8,8 +8,19 @@
 #include <unordered_map>
 #include <utility>
 
+#include "tools/logs/model/intervals.h"
+
 namespace kv::logs {
 namespace {
+
+/// A step of the clock is larger than a log shows, so it may affect this much more time in others.
+constexpr Micros step_margin = 1'000'000;
+
+/// Returns the one of the sorted `times` that has `at`, or else only `at`.
+Interval around(Micros at, const std::vector<Interval>& times) {
+  const auto found = std::ranges::lower_bound(times, at, {}, &Interval::end);
+  return found != times.end() && found->has(at) ? *found : Interval{at, at};
+}
 
 /// The earliest answers about a key, which show whether it had a value before its first write.
 struct Earliest {
@@ -43,7 +54,7 @@ void JudgedHistory::begin_file(const std::string& path, std::uint64_t lines_befo
 }
 
 void JudgedHistory::add(const checker::Operation& operation, std::uint64_t line,
-                        std::string_view client) {
+                        std::string_view client, std::uint64_t request_line) {
   while (held_.size() >= held_max_) {
     one_key_in_ *= 2;
     drop_if([this](const checker::Operation& held) { return !is_judged(held); });
@@ -54,7 +65,7 @@ void JudgedHistory::add(const checker::Operation& operation, std::uint64_t line,
     if (held.returned != checker::never_returned) {
       held.returned += grain_;
     }
-    lines_.push_back(line);
+    lines_.push_back({request_line, line});
   }
   if (!client.empty()) {
     clients_.try_emplace(operation.client, client);
@@ -218,7 +229,94 @@ std::optional<std::string> JudgedHistory::leave_out_explained(
   return why;
 }
 
-Judgement JudgedHistory::judge(const checker::CheckLimits& limits) {
+/// Changes the times so that they claim only an order that holds in spite of the clock's steps.
+/// Returns true if the new times rely on the order of the lines.
+bool JudgedHistory::undo(const std::vector<ClockStep>& steps) {
+  const auto file_of = [this](std::uint64_t line) {
+    return std::ranges::lower_bound(files_, line, {}, &File::lines_before);
+  };
+  const auto file = file_of(lines_.front().answer);
+  const bool has_one_file = std::ranges::all_of(lines_, [&](const Lines& each) {
+    return file_of(each.request) == file && file_of(each.answer) == file;
+  });
+  std::vector<Interval> times;
+  std::map<std::uint64_t, Micros> lost{
+      {0, 0}};  // how much the file's clock has lost, from a line on
+  for (const ClockStep& step : steps) {
+    times.push_back({step.when.begin - step_margin, step.when.end + step_margin});
+    if (has_one_file && step.of_clients && file_of(step.line) == file) {
+      const Micros length = step.when.end - step.when.begin + 3 * grain_.count();
+      lost.emplace(step.line, lost.rbegin()->second + length);
+    }
+  }
+  times = merged(std::move(times));
+  const auto lost_at = [&lost](std::uint64_t line) {
+    return std::chrono::microseconds{std::prev(lost.upper_bound(line))->second};
+  };
+  // One file shows which operations came after a step, so these get the lost time back. Between
+  // files that order is unknown, so all operations near a step count as concurrent.
+  for (auto [operation, lines] : std::views::zip(held_, lines_)) {
+    operation.call = has_one_file ? operation.call + lost_at(lines.request)
+                                  : history_time(around(micros_of(operation.call), times).begin);
+    if (operation.returned != checker::never_returned) {
+      operation.returned = has_one_file
+                               ? operation.returned + lost_at(std::max(lines.request, lines.answer))
+                               : history_time(around(micros_of(operation.returned), times).end);
+    }
+  }
+  const Micros all_lost = lost.rbegin()->second;
+  for (ForeignWrite& write : foreign_writes_) {
+    write.visible_from = around(write.visible_from, times).begin;
+    write.done_at = std::min(around(write.done_at, times).end, INT64_MAX - all_lost) + all_lost;
+  }
+  if (doubtful_from_ != checker::never_returned) {
+    doubtful_from_ = history_time(around(micros_of(doubtful_from_), times).begin);
+  }
+  return has_one_file;
+}
+
+Judgement JudgedHistory::judge(const checker::CheckLimits& limits, std::vector<ClockStep> steps) {
+  Interval span{INT64_MAX, INT64_MIN};
+  for (const checker::Operation& each : held_) {
+    const auto end = checker::is_unknown(each) ? each.call : each.returned;
+    span = {std::min(span.begin, micros_of(each.call)), std::max(span.end, micros_of(end))};
+  }
+  std::erase_if(steps, [&span](const ClockStep& step) { return !overlap(step.when, span); });
+  if (steps.empty()) {
+    return judge_by_times(limits);
+  }
+  JudgedHistory undone = *this;
+  const bool trusts_lines = undone.undo(steps);
+  const auto certain = std::ranges::find(steps, true, &ClockStep::is_certain);
+  const bool is_certain = certain != steps.end();
+  Judgement as_logged = judge_by_times(limits);
+  if (!is_certain && as_logged.verdict == Verdict::yes) {
+    return as_logged;
+  }
+  // A violation must remain whether the clock was set back, or the lines are only out of order.
+  Judgement judgement = undone.judge_by_times(limits);
+  if (!is_certain &&
+      (judgement.verdict == Verdict::no ? trusts_lines : judgement.verdict == as_logged.verdict)) {
+    return as_logged;
+  }
+  const ClockStep& step = is_certain ? *certain : steps.front();
+  const checker::Citation place = cite({}, step.line);
+  doubt(
+      {.why = std::string{place.file} + ": line " + std::to_string(place.line) + ": " +
+              set_back_text(step.when) +
+              (is_certain ? "" : ", unless logs were joined: then give each log as its own file")});
+  if (judgement.verdict == Verdict::no && (as_logged.verdict == Verdict::no || !trusts_lines)) {
+    return judgement;
+  }
+  return {
+      .verdict = Verdict::cannot_tell,
+      .why = is_certain
+                 ? order_is_unknown
+                 : "the clock may have been set back, so the order of the operations is not known",
+      .result = {}};
+}
+
+Judgement JudgedHistory::judge_by_times(const checker::CheckLimits& limits) {
   check_cuts();
   Judgement judgement{.verdict = Verdict::cannot_tell,
                       .one_key_in = one_key_in_,
@@ -236,7 +334,7 @@ Judgement JudgedHistory::judge(const checker::CheckLimits& limits) {
     judgement.verdict = Verdict::no;
     checker::Proof proof = checker::prove(
         held_, result.counterexample,
-        [this](std::size_t index) { return cite(held_[index], lines_[index]); },
+        [this](std::size_t index) { return cite(held_[index], lines_[index].answer); },
         before_ == Before::unknown ? checker::ProofTimes::from_first_call
                                    : checker::ProofTimes::as_written);
     judgement.why = std::move(proof.text);

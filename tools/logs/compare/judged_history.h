@@ -18,6 +18,7 @@
 #include "common/checker/proof.h"
 #include "tools/logs/files/log_time.h"
 #include "tools/logs/foreign_writes.h"
+#include "tools/logs/model/clock_steps.h"
 
 namespace kv::logs {
 
@@ -50,6 +51,10 @@ class JudgedHistory {
   /// client's log may start later.
   enum class Before : std::uint8_t { nothing, unknown };
 
+  static constexpr const char* order_is_unknown =
+      "the clock was set back, so the order of the operations is not known. For a verdict, repeat "
+      "the run with a new log";
+
   /// Keeps at most `held_max` operations of up to about 400 bytes each. Whenever the limit is
   /// reached, half of the keys are dropped. That is safe, because keys are judged independently.
   JudgedHistory(Before before, std::size_t held_max)
@@ -59,8 +64,9 @@ class JudgedHistory {
   /// lines in the earlier files.
   void begin_file(const std::string& path, std::uint64_t lines_before);
   /// Adds an operation. `line` is the line number of its answer, or of its request if it has no
-  /// answer. `client` is the client's name, if the operation comes from a log.
-  void add(const checker::Operation& operation, std::uint64_t line, std::string_view client = {});
+  /// answer. Only an operation from a log has a `client`, which is a name, and a `request_line`.
+  void add(const checker::Operation& operation, std::uint64_t line, std::string_view client = {},
+           std::uint64_t request_line = 0);
   /// Call this instead of add() for an operation that is not about a single key, such as a batch.
   /// Such an operation may have changed any key. So unless it certainly wrote nothing, no answer
   /// after its request counts as a violation.
@@ -79,19 +85,26 @@ class JudgedHistory {
   /// The first few reasons for doubt, without duplicates.
   const std::vector<std::string>& doubts() const { return doubts_; }
 
-  /// Returns the verdict, and frees the operations. Call this once, at the end.
-  Judgement judge(const checker::CheckLimits& limits);
+  /// Returns the verdict, and frees the operations. Call this once, at the end. A violation counts
+  /// only if the clock's `steps` can't explain it.
+  Judgement judge(const checker::CheckLimits& limits, std::vector<ClockStep> steps = {});
 
  private:
   struct File {
     std::string name;
     std::uint64_t lines_before = 0;
   };
+  struct Lines {  // both are 0 for a put that assume_values_from_before() has added
+    std::uint64_t request = 0;
+    std::uint64_t answer = 0;
+  };
   static constexpr std::size_t doubts_max = 20;  // how many reasons for doubt are kept
 
   bool is_judged(const checker::Operation& operation) const;
   void drop_if(const std::function<bool(const checker::Operation&)>& is_dropped);
   checker::Citation cite(const checker::Operation& operation, std::uint64_t line) const;
+  bool undo(const std::vector<ClockStep>& steps);
+  Judgement judge_by_times(const checker::CheckLimits& limits);
   void check_cuts();
   std::optional<std::string> assume_values_from_before();
   void end_at(checker::HistoryTime end);
@@ -105,9 +118,7 @@ class JudgedHistory {
   /// unknown. So each operation from a log is held with this much more time at both ends.
   std::chrono::microseconds grain_;
   std::vector<checker::Operation> held_;
-  /// The line number of each operation in held_, or 0 for a put that assume_values_from_before()
-  /// added.
-  std::vector<std::uint64_t> lines_;
+  std::vector<Lines> lines_;  // of each operation in held_
   std::vector<File> files_;
   std::map<std::uint64_t, std::string> clients_;  // the clients' names, by number
   std::uint64_t one_key_in_ = 1;  // only one key in this many is judged; a power of two

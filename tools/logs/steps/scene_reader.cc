@@ -8,6 +8,7 @@
 
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/files/seen_lines.h"
+#include "tools/logs/model/clock_steps.h"
 #include "tools/logs/steps/claim_finder.h"
 #include "tools/logs/steps/step_words.h"
 
@@ -465,20 +466,32 @@ Result<std::vector<TimedLine>> lines_in(const std::vector<std::string>& files, M
   SeenLines seen;  // a client's lines are also in the run's client.log, and users keep copies
   std::size_t bytes = 0;
   Micros previous = INT64_MIN;
-  const Result<> read = read_timed_lines(files, [&](Micros at, std::string_view line) {
+  ClockSteps clock;
+  const auto take = [&](Micros at, std::string_view line) {
     if (std::min(at, std::exchange(previous, at)) <= until && bytes <= finished_log_bytes_max &&
         !seen.again(line)) {
       bytes += line.size();
       lines.push_back({at, std::string{line}});
+      clock.add(at, line, head_of(fields_of(line)));
     }
-  });
-  if (!read || bytes > finished_log_bytes_max) {
-    return read ? Error{fmt::format("the logs have more than {} MiB, the limit for showing a whole "
-                                    "run: name a folder with smaller logs",
-                                    finished_log_bytes_max >> 20)}
-                : read.error();
+  };
+  for (const std::string& file : files) {
+    clock.begin_file();
+    if (const Result<> read = read_timed_lines({file}, take); !read) {
+      return read.error();
+    }
+  }
+  if (bytes > finished_log_bytes_max) {
+    return Error{
+        fmt::format("the logs have more than {} MiB, the limit for showing a whole run: "
+                    "name a folder with smaller logs",
+                    finished_log_bytes_max >> 20)};
   }
   std::ranges::stable_sort(lines, {}, &TimedLine::at);
+  for (const Interval& twice : clock.times_of_servers()) {
+    std::ranges::lower_bound(lines, twice.begin, {}, &TimedLine::at)->set_back =
+        twice.end - twice.begin;
+  }
   return lines;
 }
 

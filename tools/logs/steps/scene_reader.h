@@ -141,6 +141,9 @@ class SceneReader {
 struct TimedLine {
   Micros at = 0;
   std::string text;
+  /// Above 0 if the servers' clock was set back to this line's time. The lines of the next
+  /// `set_back` microseconds then mix what happened before and after that step.
+  Micros set_back = 0;
 };
 /// The limit on the total size of the lines that lines_in() returns.
 inline constexpr std::size_t finished_log_bytes_max = std::size_t{1024} * 1024 * 1024;

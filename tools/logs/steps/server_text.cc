@@ -15,6 +15,7 @@
 #include "common/core/utf8.h"
 #include "common/kv/names.h"
 #include "common/wire/log_events.h"
+#include "tools/logs/model/clock_steps.h"
 #include "tools/logs/model/operation_finder.h"
 #include "tools/logs/steps/link_words.h"
 #include "tools/logs/steps/scene_notes.h"
@@ -50,6 +51,11 @@ class ServerText {
   void learn(const Step& step);
   void begin(const RunLines& run, std::string_view name);
   void describe(const Step& step);
+  void warn_of_clock(const Interval& when) {
+    lines_.emplace(when.begin, Line{0, "clock",
+                                    set_back_text(when) + ", so the lines of that much time from "
+                                                          "here on may be out of order"});
+  }
   void finish(Micros at);
 
  private:
@@ -616,6 +622,9 @@ void make_server_text(const std::vector<TimedLine>& lines, const TextSink& take)
     Micros end = 0;
     for (const TimedLine& line : runs[i].lines) {
       const Step step = step_of(line.at, fields_of(line.text));
+      if (line.set_back > 0) {
+        text.warn_of_clock({line.at, line.at + line.set_back});
+      }
       text.describe(step);
       end = step.author == Author::client ? end : step.at;
     }

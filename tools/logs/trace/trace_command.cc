@@ -44,8 +44,12 @@ void name_missed(const logs::Group& run) {
   }
 }
 
-/// Returns a sentence that says which local time "0 s" stands for in the explanations. Returns an
-/// empty string if the start of the run's load is not known.
+std::string clock_warning(const logs::Interval& twice) {
+  return "Warning: " + logs::set_back_text(twice) + ", so steps may be out of order or missing.\n";
+}
+
+/// Returns a sentence that says which local time "0 s" stands for in the explanations, with a
+/// warning if the clock was set back. Returns nothing if the start of the run's load is not known.
 std::string zero_text(const logs::Group& run) {
   constexpr logs::Micros second = 1'000'000;
   const logs::Micros zero = run.load_span().begin;
@@ -54,7 +58,9 @@ std::string zero_text(const logs::Group& run) {
   if (zero <= 0 || ::localtime_r(&whole, &local) == nullptr) {
     return {};
   }
-  return fmt::format("0 s is {0:%F %T}.{1:03} {0:%Z}.\n", local, zero % second / 1000);
+  const std::vector<logs::Interval> twice = run.clock_steps().times_of_servers();
+  return fmt::format("0 s is {0:%F %T}.{1:03} {0:%Z}.\n", local, zero % second / 1000) +
+         (twice.empty() ? "" : clock_warning(twice.front()));
 }
 
 // --- one operation, by its ID --------------------------------------------------------------------
@@ -269,6 +275,9 @@ Result<> print_runs(const std::vector<std::string>& folders, bool steps) {
       continue;
     }
     for (const logs::RunLines& each : split_into_runs(*lines)) {
+      for (const logs::TimedLine& line : each.lines) {
+        print(line.set_back > 0 ? clock_warning({0, line.set_back}) : "");
+      }
       logs::StepsText text;
       read_scenes(each.lines, logs::SceneReader{}, [&](const logs::Scene& scene) {
         print(host::fitted_for(STDOUT_FILENO, text.of(scene)));
