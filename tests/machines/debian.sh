@@ -61,7 +61,7 @@ inside() {
 add_toolchain() {
   install "$(command -v micromamba)" tools/toolchain.sh "$1/usr/local/bin" || fail "it needs micromamba"
   inside "$1" sh -c 'umask 077 && toolchain.sh'
-  inside "$1" runuser -u nobody -- sh -ec 'echo "int main() {}" | g++ -xc++ - -o /tmp/tried && /tmp/tried && rm /tmp/tried
+  inside "$1" runuser -u nobody -- sh -c 'echo "int main() {}" | g++ -xc++ -c - -o /dev/null &&
     cmake --version && node --version' >/dev/null || fail "the toolchain works only for root"
 }
 
