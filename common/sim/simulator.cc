@@ -306,7 +306,14 @@ void Simulator::plan_triggered() {
   }
 }
 
+bool Simulator::needs_preparation(const Fault& fault) {
+  return fault.kind == FaultKind::flood || fault.kind == FaultKind::damage ||
+         fault.damage == DiskDamage::older;
+}
+
 std::uint32_t Simulator::add(const Fault& fault) {
+  check_argument(!needs_preparation(fault),
+                 "the faults `flood`, `damage` and `disk=older` can't be added during a run");
   check_argument(scenario_.faults.size() < faults_max,
                  "a scenario may have at most 10,000 faults (`faults_max`)");
   check_argument(fault.when.empty() && fault.until.empty(),

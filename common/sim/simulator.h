@@ -73,9 +73,14 @@ class Simulator {
   /// Runs up to the time `end`. Returns false if the run ended before that.
   bool run_until(Instant end);
 
-  // The next three functions extend the scenario while it runs. The run is the same as if the
-  // scenario had contained the addition from the beginning. They throw std::invalid_argument if the
-  // addition's time has passed, if it has a trigger, or if the constructor would refuse it.
+  /// Whether the run must be prepared for this fault from its start, so that add() refuses it.
+  /// These faults are `flood`, `damage`, and a crash with `disk=older`.
+  static bool needs_preparation(const Fault& fault);
+
+  // The next three functions extend the scenario while it runs. If the scenario has `ends`, and
+  // nothing in it waits for the end of the last fault, the run is the same as if the scenario had
+  // contained the addition from the beginning. They throw std::invalid_argument if the addition's
+  // time has passed, if it has a trigger, or if the constructor would refuse it.
 
   /// Returns the fault's index in the scenario.
   std::uint32_t add(const Fault& fault);

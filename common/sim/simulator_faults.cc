@@ -34,6 +34,9 @@ bool strikes_links(const Fault& fault) {
 void Simulator::begin_fault(std::uint32_t index) {
   const Fault& fault = scenario_.faults[index];
   Active& active = active_[index];
+  for (const auto& each : nodes_) {
+    each->on_fault_due(fault);
+  }
   if (!fault.who.empty()) {
     active.node = resolve(fault.who);
     if (active.node.value == 0) {
@@ -41,7 +44,12 @@ void Simulator::begin_fault(std::uint32_t index) {
     }
   }
   find_links(fault, active);
-  if ((strikes_links(fault) && active.links.empty()) || changes_nothing(fault, scenario_)) {
+  // A calm storm matters only if it interrupts another storm. Later storms must not count here,
+  // because add() may add them after this one has begun.
+  const bool has_no_effect = fault.kind == FaultKind::storm ? fault.weather == scenario_.weather &&
+                                                                  latest_rival(index) == nullptr
+                                                            : changes_nothing(fault, scenario_);
+  if ((strikes_links(fault) && active.links.empty()) || has_no_effect) {
     return skip_unless(false, fault, active);
   }
   active.is_in_force = true;

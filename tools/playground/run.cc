@@ -58,6 +58,12 @@ class Run::Watched final : public sim::Protocol {
   bool may_lose_disk(NodeId node) override { return protocol_->may_lose_disk(node); }
   void scale_down(std::size_t factor) override { protocol_->scale_down(factor); }
   void set_log_level(Level level) override { protocol_->set_log_level(level); }
+  void use_default_timeouts() override { protocol_->use_default_timeouts(); }
+  void use_default_limits() override { protocol_->use_default_limits(); }
+  void limit_turn_work(std::uint64_t work) override { protocol_->limit_turn_work(work); }
+  const Store* store_of(const Replica& replica) const override {
+    return protocol_->store_of(replica);
+  }
 
  private:
   Run& run_;
@@ -131,6 +137,9 @@ Result<> Run::admit(const sim::Scenario& added) const {
   }
   if (sim::has_triggers(added)) {
     return Error{"only the first scenario may have 'when' and 'until'"};
+  }
+  if (std::ranges::any_of(added.faults, sim::Simulator::needs_preparation)) {
+    return Error{"only the first scenario may have 'flood', 'damage' and 'disk=older'"};
   }
   const Duration at = added.faults.empty() ? added.asked.front().at : added.faults.front().at;
   if (Instant{} + at <= now_) {

@@ -124,6 +124,9 @@ class MainLoop {
   void kill_role(const std::string& role, bool by_chance = false);
   void revive_role(const std::string& role);
 
+  /// From the next turn on, acts as if Options::watches_syncs were true.
+  void begin_watching_syncs() { watches_syncs_ = true; }
+
   bool stopping() const { return stop_by_ != never; }
   /// True if the host is stopping, and has answered everything or reached drain_timeout.
   bool drained() const;
@@ -233,6 +236,7 @@ class MainLoop {
   std::optional<DiskKeeper> keeper_;
   DiskWatch disk_;
   SlowDisks slow_disks_;
+  bool watches_syncs_ = options_.watches_syncs;
   LocalBusySignals busy_signals_{options_.self};
   Auditor auditor_;
   std::optional<SubscriberExchange> subscribers_;

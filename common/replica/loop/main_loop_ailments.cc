@@ -81,7 +81,7 @@ void MainLoop::signal_new_segment() {
 }
 
 void MainLoop::watch_syncs() {
-  if (options_.watches_syncs && options_.link_signals && members_ != nullptr) {
+  if (watches_syncs_ && options_.link_signals && members_ != nullptr) {
     const std::uint64_t durable = journal_.durable_records();
     slow_disks_.look(now_, durable + journal_.segment_syncs(),
                      !effects_.records.empty() || durable < journal_.next_record());

@@ -73,6 +73,9 @@ class Node final : private host::LoopEnvironment, private storage::DiskDriver {
   void set_clock_rate(Share rate);
   void jump_clock(Duration forward);
   void set_disk(DiskState state, std::uint32_t factor);
+  /// Tells this node that a fault of any node is due. If the fault can make syncs slow, this node
+  /// measures its syncs from now on, and heeds the delays that its peers report.
+  void on_fault_due(const Fault& fault);
   /// Begins a fault for which takes_space() is true. `number` identifies the fault, because several
   /// may overlap.
   void take_space(std::uint32_t number, const Fault& fault) { space_.take_space(number, fault); }

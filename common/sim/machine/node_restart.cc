@@ -39,16 +39,26 @@ bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
   });
 }
 
-/// Whether any sync of the scenario can be slow. Only then does the host monitor how long its syncs
-/// take, because the monitoring adds empty turns.
-bool may_have_slow_syncs(const Scenario& scenario) {
-  const auto is_slow = [&](std::uint32_t factor) {
-    return scenario.disk.sync.high * factor > host::SlowDisks::fast_sync_max;
+bool is_slow_sync(const DiskSpec& disk, std::uint32_t factor) {
+  return disk.sync.high * factor > host::SlowDisks::fast_sync_max;
+}
+
+bool may_slow_syncs(const Fault& fault, const DiskSpec& disk) {
+  return fault.kind == FaultKind::disk &&
+         (fault.state != DiskState::slow || is_slow_sync(disk, fault.factor));
+}
+
+/// Whether a host that starts at `now` measures its syncs. Measuring adds empty turns, so it is off
+/// in a run whose disks are fast. A run with an end time takes new faults while it plays, so a
+/// later fault must not change its past. There, a fault counts only once it is due, and
+/// Node::on_fault_due() tells the hosts that run then.
+bool watches_syncs(const Scenario& scenario, Instant now) {
+  const auto counts = [&](const Fault& fault) {
+    const bool is_due = fault.when.empty() && Instant{} + fault.at <= now;
+    return may_slow_syncs(fault, scenario.disk) && (is_due || !scenario.ends);
   };
-  return is_slow(1) || std::ranges::any_of(scenario.faults, [&](const Fault& fault) {
-           return fault.kind == FaultKind::disk &&
-                  (fault.state != DiskState::slow || is_slow(fault.factor));
-         });
+  return scenario.host.compares_every > Duration{} || is_slow_sync(scenario.disk, 1) ||
+         std::ranges::any_of(scenario.faults, counts);
 }
 
 /// A journal that reports each sync of a new segment to the host only when the sync's virtual time
@@ -200,12 +210,18 @@ host::MainLoop::Options Node::core_options() {
           .subscribers = process_->subscribers.get(),
           .first_stream = boot_ << 32,
           .snapshot_rule = rule,
-          .watches_syncs = compares_every > Duration{} || may_have_slow_syncs(scenario_),
+          .watches_syncs = watches_syncs(scenario_, world_.now()),
           .audit = {.disk = compares_every > Duration{} ? &mounted_ : nullptr,
                     .directory = data_directory,
                     .interval = compares_every},
           .outage_known_after = may_be_in_outage() ? milliseconds{200} : Duration{},
           .window_bytes_min = scenario_.host.window_bytes};
+}
+
+void Node::on_fault_due(const Fault& fault) {
+  if (up() && may_slow_syncs(fault, scenario_.disk)) {
+    process_->core->begin_watching_syncs();
+  }
 }
 
 void Node::refuse(const Error& error) {

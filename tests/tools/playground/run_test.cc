@@ -149,6 +149,8 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_played_is_refused_with_a_reason) {
              "the action's time has passed: choose a later one");
   BOOST_TEST(run->act("at 1s crash 4").error().message ==
              "node 4 does not exist: the cluster has 3 nodes");
+  BOOST_TEST(run->act("at 1s crash 1 disk=older").error().message ==
+             "only the first scenario may have 'flood', 'damage' and 'disk=older'");
   BOOST_TEST(run->act("expect linearizable").error().message ==
              "an action must be one line that begins with 'at'");
   BOOST_TEST(run->end_fault(0, milliseconds{200}).error().message ==
@@ -167,6 +169,22 @@ BOOST_AUTO_TEST_CASE(a_storm_that_is_added_keeps_the_settings_of_the_network) {
   added->run_until(milliseconds{1000});
   listed->run_until(milliseconds{1000});
   BOOST_TEST(added->fingerprint() == listed->fingerprint());
+}
+
+BOOST_AUTO_TEST_CASE(a_later_fault_does_not_change_the_past) {
+  const std::string past = std::string{setting} + "at 100ms for 10ms storm\nend 9s\n";
+  for (const std::string_view program : {"phase3_sim", "phase4_sim", "phase5_sim"}) {
+    for (const std::string fault : {"at 700ms disk 2 slow factor=40", "at 700ms disk 2 hung",
+                                    "at 700ms disk 2 full", "at 700ms storm loss=5%"}) {
+      const std::unique_ptr<Run> added = run_of(program, past);
+      const std::unique_ptr<Run> listed = run_of(program, past + fault);
+      added->run_until(milliseconds{699});
+      BOOST_TEST_REQUIRE(added->act(fault).has_value());
+      added->run_until(milliseconds{1200});
+      listed->run_until(milliseconds{1200});
+      BOOST_TEST(added->fingerprint() == listed->fingerprint(), program << ": " << fault);
+    }
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_broken_invariant_is_told_once) {
