@@ -75,7 +75,8 @@ class Page {
     this.stages = this.names.map((name) => this.buildStage(name, setup.nodes, isSingle));
     byId("stages").classList.toggle("is-single", isSingle);
     byId("stages").replaceChildren(...this.stages.map(({ card }) => card));
-    byId("at").replaceChildren(...Array.from({ length: setup.nodes }, (_, i) => new Option(`node ${i + 1}`, i + 1)));
+    const chosen = Number(byId("at").value);
+    byId("at").replaceChildren(...Array.from({ length: setup.nodes }, (_, i) => new Option(`node ${i + 1}`, i + 1, false, i + 1 === chosen)));
     for (const name of ["nodes", "traffic", "paxos"]) {
       byId(name).value = setup[name];
     }
@@ -176,7 +177,8 @@ class Page {
   listen() {
     const { session } = this;
     byId("show").addEventListener("click", ({ target }) => {
-      if (target.value) {
+      if (target.value && target.value !== session.setup.show) {
+        this.tale?.leavePicture();
         session.setup = { ...session.setup, show: target.value };
         this.build();
         this.updateAddress();
@@ -205,7 +207,7 @@ class Page {
     byId("ask").addEventListener("input", () => tell(""));
     byId("tale").querySelector(".plain").addEventListener("click", () => this.tell(undefined));
     byId("share").addEventListener("toggle", () => (this.playing = false)); // so that its text stands still
-    document.addEventListener("click", ({ target }) => (byId("setup").open &&= byId("setup").contains(target)));
+    closeAsPopup(byId("setup"));
     byId("copy").addEventListener("click", () => this.copyLink());
     window.addEventListener("hashchange", () => location.reload());
   }
@@ -235,7 +237,9 @@ class Page {
     }
     this.tell(undefined);
     this.begin({ ...setup, paxos }, actions, Math.max(0, Math.min(timedActions[0]?.at ?? calmFrom, endOfTime) - leadIn));
-    const text = `The same faults and operations play again. Paxos is now: “${paxosVariants[paxos]}”.`;
+    const cutsRemain = timedActions.some(({ what, until }) => /^(cut|partition) /.test(what) && until === undefined);
+    const cuts = cutsRemain ? " Some lines stay cut, so the nodes can differ until you heal them." : "";
+    const text = `The same faults and operations play again. Paxos is now: “${paxosVariants[paxos]}”.${cuts}`;
     fillTale({ title: "Once more", text, act: () => {} });
     scrollToTale();
     this.playing = true;
@@ -288,7 +292,7 @@ class Page {
   openMenu(name, number, group) {
     const [crash, pause, disk] = ["crash", "pause", "disk"].map((kind) => this.session.faultOn(name, number, kind));
     const choices = crash
-      ? [["Start it again", "It reads its disk, and continues.", crash]]
+      ? [["Start it again", restartText(this.session, name, number), crash]]
       : [
           ["Kill it", "It loses its memory, and keeps its disk.", `crash ${number}`],
           ["Kill it and erase its disk", "It loses everything.", `crash ${number} disk=wiped`],
@@ -332,7 +336,6 @@ class Page {
   /** Without a story: closes the one that is told. */
   tell(story) {
     byId("tale").hidden = true;
-    byId("setup").open = false;
     byId("story").value = story ? stories.indexOf(story) : "";
     this.tale = undefined;
     if (story) {
@@ -398,6 +401,42 @@ class Page {
 const howToGoOn = "Go back in time, or begin a new run under Setup.";
 const leadIn = 10_000; // microseconds that are shown before the first repeated action
 const narrowWindow = matchMedia("(max-width: 1000px)"); // as in page.css
+
+/** What a dead node will do when it starts again. */
+function restartText(session, protocol, node) {
+  const { recording } = session.runs[protocol];
+  if (recording.hasLostVote(node, session.shown)) {
+    return "It has lost its disk, so it has no vote.";
+  }
+  if (recording.isErased(node, session.shown)) {
+    return "It begins anew, with an empty disk.";
+  }
+  return protocol === "paxos" && isDiskless(session.setup) ? "It asks the others what it has forgotten." : "It reads its disk, and continues.";
+}
+
+/**
+ * Closes a <details> on Escape, on a click or the focus elsewhere, and after a choice. A choice by keyboard leaves it open,
+ * because each arrow key in a list is a choice.
+ */
+function closeAsPopup(popup) {
+  let usesKeyboard = false;
+  const close = () => {
+    popup.open = false;
+    popup.querySelector("summary").focus({ preventScroll: true });
+  };
+  for (const event of ["click", "focusin"]) {
+    document.addEventListener(event, ({ target }) => (popup.open &&= popup.contains(target)));
+  }
+  document.addEventListener("pointerdown", () => (usesKeyboard = false));
+  document.addEventListener("keydown", ({ key }) => {
+    usesKeyboard = true;
+    if (key === "Escape" && popup.open) {
+      close();
+    }
+  });
+  popup.addEventListener("change", () => usesKeyboard || close());
+  popup.querySelector("button").addEventListener("click", close);
+}
 
 function menuButton(title, why, act) {
   const button = element("button", {}, title, element("small", {}, why));

@@ -46,6 +46,7 @@ class Answers {
     const operations = operationsAt(session, session.runs[protocol].recording, t).slice(-answersShownMax);
     const lines = operations.map((operation) => ({
       title: titleOf(operation.what),
+      shortTitle: titleOf(operation.what, shortened),
       ...answerText(operation, t, () => whyBlocked(session, protocol, operation, t)),
     }));
     const key = JSON.stringify(lines);
@@ -54,8 +55,8 @@ class Answers {
     }
     this.shown = key;
     this.list.replaceChildren(
-      ...lines.reverse().flatMap(({ title, kind, text, after, why }) => [
-        element("li", {}, element("span", { title }, title), element("span", { class: `is-${kind}` }, text, after ? element("small", {}, ` ${after}`) : "")),
+      ...lines.reverse().flatMap(({ title, shortTitle, kind, text, after, why }) => [
+        element("li", {}, element("span", { title }, shortTitle), element("span", { class: `is-${kind}` }, text, after ? element("small", {}, ` ${after}`) : "")),
         ...(why ? [element("li", {}, element("span", { class: "is-bad" }, why))] : []),
       ]),
     );

@@ -113,18 +113,42 @@ function sentenceOf(protocol, message) {
 }
 
 const oldNews = 150_000; // microseconds
+const stepMax = 15_000; // microseconds: a message arrives, and its receiver writes to a fast disk
 
-/** The sentence above a picture: the last step, until nothing has happened for a while. */
+/**
+ * The sentence above a picture: the last step, until nothing has happened for a while. If a fault blocks an operation,
+ * the caption says that it waits, and a step counts only while it happens.
+ */
 function captionOf(session, protocol, t) {
   const { recording } = session.runs[protocol];
   const last = recording.lastTalk(t);
-  const waits = operationsAt(session, recording, t).some(({ answer }) => !answer);
-  if (last && (waits || t - last.t < oldNews) && isStillTrue(session, protocol, last, t)) {
-    return sentenceOf(protocol, last);
+  const operations = operationsAt(session, recording, t);
+  const waiting = operations.filter(({ answer }) => !answer);
+  const blocked = waiting.findLast((operation) => whyBlocked(session, protocol, operation, t));
+  const waits = blocked ? `The ${readOperation(blocked.what).verb === "get" ? "read" : "write"} waits. ` : "";
+  const newsLasts = blocked ? stepMax : waiting.length > 0 ? Infinity : oldNews;
+  if (last && t - last.t < newsLasts && isStillTrue(session, protocol, last, t)) {
+    // The step is about something else if a later operation has begun, or a crash has lost the blocked one.
+    const isRelated = blocked && blocked === operations.at(-1) && !recording.wasDown(blocked.node, blocked.at, t);
+    return (isRelated ? waits : "") + sentenceOf(protocol, last);
   }
+  if (!blocked && differAcrossCuts(recording, t)) {
+    return "The nodes differ, and lines are still cut. Click a cross to heal its line.";
+  }
+  return waits + restingCaptionOf(session, protocol, t, waiting.length > 0);
+}
+
+/** Whether some lines are cut, and the running nodes have different stores. */
+function differAcrossCuts(recording, t) {
+  const stores = recording.statesAt(t).flatMap(({ store }) => (store ? [JSON.stringify(store)] : []));
+  return new Set(stores).size > 1 && recording.cuts.some((cut) => lasts(cut, t));
+}
+
+/** What the nodes do between steps. */
+function restingCaptionOf(session, protocol, t, clientWaits) {
   if (protocol === "2pc") {
-    const isInDoubt = recording.statesAt(t).some(({ locks = [] }) => locks.some(({ promised }) => promised));
-    return isInDoubt ? "Nodes with a lock wait for the decision." : waits ? "The client waits for an answer." : "The nodes wait for the client.";
+    const isInDoubt = session.runs[protocol].recording.statesAt(t).some(({ locks = [] }) => locks.some(({ promised }) => promised));
+    return isInDoubt ? "Nodes with a lock wait for the decision." : clientWaits ? "The client has no answer yet." : "The nodes wait for the client.";
   }
   const leader = session.leaderAt(protocol, t);
   if (!leader) {

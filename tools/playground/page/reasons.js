@@ -15,13 +15,16 @@ function whyBlocked(session, protocol, operation, t) {
 }
 
 /** Empty if the protocol could make progress at `t`. */
-function obstacleAt(session, protocol, { node: asked, what }, t) {
+function obstacleAt(session, protocol, { node: asked, what, at }, t) {
   const then = { session, protocol, states: session.runs[protocol].recording.statesAt(t), t };
   const nodes = then.states.map((_, i) => i + 1);
   const works = (node) => then.states[node - 1].up && !isDead(then, "raft", node) && !session.faultOn(protocol, node, "pause", then.t);
   const able = nodes.filter((node) => works(node) && !then.states[node - 1].silent);
   if (!able.includes(asked)) {
     return `Node ${asked} ${then.states[asked - 1].silent ? "may not vote" : "does not answer"}.`;
+  }
+  if (session.runs[protocol].recording.wasDown(asked, at, t)) {
+    return `Node ${asked} was down, and has lost this request.`;
   }
   if (protocol === "paxos" && isLeaderless(session.setup)) {
     return missingPaxosRole(then, nodes, neighboursOf(then, able, asked), asked);
@@ -101,7 +104,13 @@ function missingPaxosRole(then, nodes, reached, asked) {
 function missingLeader({ session, protocol, t }, asked) {
   const leader = session.leaderAt(protocol, t);
   const name = protocol === "paxos" ? "proposer" : "node";
-  return leader && session.isCut(protocol, asked, leader, t) ? `Node ${asked} cannot reach ${name} ${leader}, which leads.` : "";
+  if (!leader) {
+    return `No ${name} leads yet.`;
+  }
+  if (session.faultOn(protocol, leader, "pause", t)) {
+    return `The leader, ${name} ${leader}, is paused.`;
+  }
+  return session.isCut(protocol, asked, leader, t) ? `Node ${asked} cannot reach ${name} ${leader}, which leads.` : "";
 }
 
 /** The able nodes that `asked` reaches directly, with itself. */

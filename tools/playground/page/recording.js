@@ -162,6 +162,19 @@ class Recording {
     return list[placeAt(list, t)]?.state;
   }
 
+  /** Whether a fault has taken the node's disk since the node last had a vote. A disk that no peer has heard of is no loss. */
+  hasLostVote(number, t) {
+    const voter = this.states[number - 1].findLast((event) => event.t <= t && event.state.silent === false);
+    const knownSince = voter?.t ?? this.messages.find(({ from, arrives }) => from === number && arrives)?.arrives;
+    return this.erased[number - 1].some((erased) => erased.t >= knownSince && erased.t <= t);
+  }
+
+  /** Whether the node's process was dead at some time from `from` to `t`. */
+  wasDown(number, from, t) {
+    const list = this.states[number - 1];
+    return list.slice(Math.max(0, placeAt(list, from)), placeAt(list, t) + 1).some(({ state }) => !state.up);
+  }
+
   /** Of all nodes; an empty object before a node's first step. */
   statesAt(t) {
     return this.states.map((_, i) => this.state(i + 1, t) ?? notStarted);

@@ -94,13 +94,13 @@ function readOperation(what) {
   return { node, verb, key, value };
 }
 
-/** For people: "kill node 3". */
-function titleOf(what) {
+/** For people: "kill node 3". `shorten` is applied to a key and a value. */
+function titleOf(what, shorten = (text) => text) {
   const [kind, node, second, third] = what.split(" ");
   const titles = {
     ask() {
       const { verb, key, value } = readOperation(what);
-      return `${verb} ${key}${verb === "put" ? ` = ${value || "“”"}` : ""} at node ${node}`;
+      return `${verb} ${shorten(key)}${verb === "put" ? ` = ${shorten(value) || "“”"}` : ""} at node ${node}`;
     },
     crash: () => `kill node ${node}${what.includes("disk=wiped") ? " and its disk" : ""}`,
     kill: () => `kill ${node === "all" ? "all roles" : `the ${node}`} of node ${third}`,

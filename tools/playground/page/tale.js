@@ -105,6 +105,8 @@ class Invitation {
 
   watch() {}
 
+  leavePicture() {}
+
   leave() {
     this.page.tell(undefined);
   }
@@ -184,9 +186,20 @@ class Tale {
   /** After the last part, the task stays. */
   leave() {
     if (this.part < this.story.parts.length && !this.isLeft) {
-      const text = "You have changed the run, so the story stops here. See what happens, or begin again.";
-      fillTale({ title: this.story.title, text, button: "Begin again", act: () => this.page.tell(this.story) });
+      this.breakOff("You have changed the run");
     }
     this.isLeft = true;
+  }
+
+  /** The visitor looks at other protocols now. No text of the story is about them, not even the last one. */
+  leavePicture() {
+    this.breakOff("You have chosen another picture");
+    this.isLeft = true;
+  }
+
+  /** @param {string} cause */
+  breakOff(cause) {
+    const text = `${cause}, so the story stops here. See what happens, or begin again.`;
+    fillTale({ title: this.story.title, text, button: "Begin again", act: () => this.page.tell(this.story) });
   }
 }

@@ -130,9 +130,10 @@ export class Browser {
     return this.send("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 1, mobile: Math.min(width, height) < 500 });
   }
 
-  /** Presses and releases Enter or Tab. */
+  /** Presses and releases Enter, Tab, Escape or ArrowDown. */
   async press(key) {
-    const fields = { key, code: key, ...{ Enter: { windowsVirtualKeyCode: 13, text: "\r" }, Tab: { windowsVirtualKeyCode: 9 } }[key] };
+    const windowsVirtualKeyCode = { Enter: 13, Tab: 9, Escape: 27, ArrowDown: 40 }[key];
+    const fields = { key, code: key, windowsVirtualKeyCode, ...(key === "Enter" && { text: "\r" }) };
     for (const type of ["keyDown", "keyUp"]) {
       await this.send("Input.dispatchKeyEvent", { type, ...fields });
     }

@@ -176,6 +176,120 @@ const tests = {
     await assertSameInSimulators(browser);
   },
 
+  async "for every action of the menu, the live run, its link and the simulators are the same run"(browser) {
+    const titlesOf = async (protocol) => {
+      await browser.click(nodeOf(protocol, 2));
+      const titles = await browser.value(textsOf("#menu button"));
+      await browser.press("Escape");
+      return titles;
+    };
+    const actions = new Map();
+    for (const protocol of protocols) {
+      (await titlesOf(protocol)).forEach((title) => actions.set(title, protocol));
+    }
+    assert.ok(actions.size >= 9, String(actions.size));
+    const past = "JSON.stringify(page.names.map((name) => page.session.runs[name].recording.messages.filter(({ t }) => t <= 750000)))";
+    for (const [title, protocol] of actions) {
+      await browser.go(page(calm));
+      await browser.value("page.pace.advance = () => 0");
+      const [before, usual] = [await browser.value(past), await titlesOf(protocol)];
+      await chooseInMenu(browser, protocol, 2, title);
+      await browser.value(`page.ask("put"), ${goTo(900)}, page.act("crash " + page.session.leaderAt("raft")), ${goTo(1800)}`);
+      const reverse = (await titlesOf(protocol)).find((each) => !usual.includes(each));
+      await chooseInMenu(browser, protocol, 2, reverse);
+      await browser.value(`page.ask("get"), ${goTo(2500)}`);
+      const live = await browser.value(fingerprints);
+      await assertSameInSimulators(browser);
+      await browser.go(await browser.value("page.link"));
+      assert.deepEqual(await browser.value(fingerprints), live, title);
+      await browser.value(`${goTo(750)}, page.ask("get"), page.playing = false`);
+      assert.ok((await browser.value(past)) === before, `${title}: acting in the past has changed the time before`);
+    }
+  },
+
+  async "the chosen node stays when the tab, the window or the setup changes"(browser) {
+    await browser.choose("#at", "node 3");
+    await browser.choose("#nodes", "4");
+    await browser.click("#show [value=raft]");
+    await browser.resize(390, 720);
+    await browser.until("document.getElementById('below').childElementCount > 0");
+    await browser.click("button[value=get]");
+    assert.equal(await browser.value("page.session.actions.at(-1).what"), "ask 3 get colour");
+    await browser.choose("#at", "node 4");
+    await browser.choose("#nodes", "3");
+    assert.equal(await browser.value("document.getElementById('at').value"), "1");
+  },
+
+  async "another tab stops a story, also at its last text, and the address has that tab"(browser) {
+    for (const link of ["story=election", "story=election&look=1500ms"]) {
+      await browser.go(page(link));
+      const text = await browser.value(textOf("#tale p"));
+      await browser.click("#show [value=raft]");
+      assert.equal(await browser.value(textOf("#tale p")), text);
+      await browser.click("#show [value=paxos]");
+      assert.match(await browser.value(textOf("#tale p")), /the story stops here/);
+      assert.match(await browser.value("location.hash"), /^#show=paxos&/);
+      await browser.click("#tale .main");
+      assert.deepEqual(await browser.value("[page.names, location.hash]"), [["raft"], "#story=election"]);
+    }
+  },
+
+  async "the caption says that a write waits while it has no majority"(browser) {
+    const cases = { paxos: [3, 4, 5].map((node) => `kill acceptor of ${node}`), raft: ["partition 1,2|3|4|5"], "2pc": ["crash 3"] };
+    for (const [show, faults] of Object.entries(cases)) {
+      await browser.go(linkTo(`show=${show}`, [...faults.map((fault) => `800ms ${fault}`), "810ms ask 2 put colour blue"], "810ms"));
+      for (let milliseconds = 880; milliseconds < 1700; milliseconds += 70) {
+        assert.match(await browser.value(`${goTo(milliseconds)}, ${textOf(".news")}`), /^The write waits\. (?!.*record)/, `${show} at ${milliseconds}`);
+      }
+    }
+  },
+
+  async "the menu says that a node without its disk has no vote, also at its next death"(browser) {
+    for (const show of protocols) {
+      await browser.go(page(`show=${show}&${calm}`));
+      await browser.value("page.pace.advance = () => 0");
+      for (const [title, promise, hasVote] of [["Kill it", /continues/, true], ["Kill it and erase its disk", /no vote/, false], ["Kill it", /no vote/, false]]) {
+        await chooseInMenu(browser, show, 2, title);
+        await browser.click(nodeOf(show, 2));
+        assert.match(await browser.value(textOf("#menu small")), promise, show);
+        await browser.click("#menu button");
+        const nodes = await browser.value(`page.session.goTo(page.session.shown + 1000000), ${drawnNodes}`);
+        assert.equal(nodes[1].words !== "no vote", hasVote, `${show}: ${title}`);
+      }
+    }
+  },
+
+  async "the keyboard moves through Setup, and Escape or leaving closes it"(browser) {
+    const state = "[document.getElementById('setup').open, document.activeElement.id || document.activeElement.localName, page.session.setup.nodes]";
+    await browser.value("document.querySelector('#setup summary').focus()");
+    for (const [keys, expected] of [
+      [["Enter", "Tab", "ArrowDown", "ArrowDown"], [true, "nodes", 7]],
+      [["Escape"], [false, "summary", 7]],
+      [["Enter", ...Array(4).fill("Tab"), "Enter"], [false, "summary", 7]],
+    ]) {
+      for (const key of keys) {
+        await browser.press(key);
+      }
+      assert.deepEqual(await browser.value(state), expected, String(keys));
+    }
+    for (const key of ["Enter", ...Array(5).fill("Tab")]) {
+      await browser.press(key);
+    }
+    assert.equal((await browser.value(state))[0], false);
+  },
+
+  async "on a phone an operation's line and the caption are whole"(browser) {
+    const asks = ["810ms ask 2 put colour blue", `820ms ask 1 put temperature ${"very-warm".repeat(20)}`];
+    const clipped = `[...document.querySelectorAll(".answers span, .answers li, .news")]
+      .filter((found) => found.scrollWidth > found.clientWidth || found.scrollHeight > found.clientHeight + 1).map((found) => found.textContent)`;
+    for (const width of [320, 390]) {
+      await browser.resize(width, 720);
+      await browser.go(linkTo("show=all", ["800ms crash 3", "801ms crash 4", "802ms crash 5", ...asks], "1500ms"));
+      assert.deepEqual(await browser.value(`page.show(), ${clipped}`), [], String(width));
+      assert.deepEqual((await browser.value(textsOf("#stage-raft .answers [title]"))).map((text) => text.slice(-9)), ["at node 1", "at node 2"]);
+    }
+  },
+
   async "a node that restarts has all its roles again, and the menu can kill them once more"(browser) {
     for (const title of ["Kill its acceptor", "Kill it", "Start it again"]) {
       await chooseInMenu(browser, "paxos", 2, title);
@@ -486,6 +600,8 @@ const tests = {
     assert.ok(await browser.value("page.playing && page.session.shown < page.session.timedActions[0].at"));
     assert.deepEqual(await browser.value(`${goTo(1200)}, page.session.timedActions.map(({ what }) => what)`), faults);
     assert.deepEqual(await browser.value(`[${answersOf("paxos")}, ${textOf("#rules")}]`), [["done", "done"], "✓ no rule is broken"]);
+    assert.match(await browser.value(textOf("#tale p")), /Some lines stay cut/);
+    assert.match(await browser.value(`${goTo(2000)}, ${textOf(".news")}`), /^The nodes differ, and lines are still cut/);
     await browser.choose("#paxos", "no disk, no leader: unsafe");
     assert.match(await browser.value(`${goTo(1200)}, ${textOf("#rules")}`), /a rule is broken$/);
   },

@@ -10,7 +10,7 @@ import { module, scripts } from "./page_scripts.mjs";
 import { claims } from "./story_claims.mjs";
 import { StoryPart } from "./story_part.mjs";
 
-const { Session, stories, runOf, stopsOf, linkText, readLink, readAction, operationText, operationsAt, scenarioText, setupAtFirst, setupOfLinks, whyBlocked } = scripts;
+const { Session, stories, runOf, stopsOf, linkText, readLink, readAction, operationText, operationsAt, scenarioText, setupAtFirst, setupOfLinks, usualAnswer, whyBlocked } = scripts;
 
 const sentencesOf = (text) => text.split(/(?<=[.?!])\s+/);
 
@@ -133,6 +133,35 @@ const tests = {
     ];
     const times = ["800ms", "800ms for 100ms", "800ms for 0s", "0s when event=start +800ms for 1ms", "800ms until event=crash then node=1 event=start +1ms", "1000s"];
     faults.forEach((fault, i) => assertSameNatively(throughLink(five, [readAction(`at ${times[i % times.length]} ${fault}`)], 1_200_000)));
+  },
+
+  "a link plays the faults that need the replicas' stores or limits as the simulators do"() {
+    for (const fault of ["burst 2 reads=5", "for 1s flood 2 times=1 bytes=1000"]) {
+      const actions = ["at 700ms ask 1 put ailing value", `at 900ms ${fault}`].map(readAction);
+      assertSameNatively(throughLink(setupAtFirst, actions, 950_000));
+    }
+  },
+
+  "in figure 8 each write that waits says why, at every stop"() {
+    const story = stories.find(({ name }) => name === "figure-8");
+    const session = play(story);
+    const reasonsAt = (t) =>
+      operationsAt(session, session.runs.raft.recording, t)
+        .filter(({ answer, at }) => !answer && t - at >= usualAnswer)
+        .map((operation) => whyBlocked(session, "raft", operation, t));
+    const reasons = stopsOf(story, session).stops.map(reasonsAt);
+    assert.ok(reasons.flat().every(Boolean), JSON.stringify(reasons));
+    assert.equal(reasons.at(-1).at(-1), "Node 5 was down, and has lost this request.");
+  },
+
+  "an operation that waits for an election says so"() {
+    for (const [show, name] of [["paxos", "proposer"], ["raft", "node"]]) {
+      for (const [fault, reason] of [["crash", `^No ${name} leads yet`], ["pause", `^The leader, ${name} \\d, is paused`]]) {
+        const session = throughLink({ ...setupOfLinks, show }, [`at 800ms ${fault} leader`, "at 801ms ask 2 put colour blue"].map(readAction), 865_000);
+        const [operation] = operationsAt(session, session.runs[show].recording, session.end);
+        assert.match(whyBlocked(session, show, operation, session.end), new RegExp(reason));
+      }
+    }
   },
 
   "an operation that waits for a dead role names it"() {
