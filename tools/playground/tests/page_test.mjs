@@ -416,7 +416,7 @@ const tests = {
       "Paxos: a node dies": { paxos: ["“red”", "done", "done"] },
       "Paxos: two proposers": { paxos: ["done", "done", "nothing there"] },
       "Raft: the leader": { raft: ["done", "aborted", "Nothing has changed."] },
-      "Raft’s figure 8": { raft: [] },
+      "Raft’s figure 8": { raft: [5, 1].map((node) => `Node ${node} was down, and has lost this request.`) },
       "Paxos without": { paxos: ["done"] },
     };
     assert.equal(await browser.value("stories.length"), Object.keys(ends).length);

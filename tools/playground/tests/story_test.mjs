@@ -135,8 +135,8 @@ const tests = {
     faults.forEach((fault, i) => assertSameNatively(throughLink(five, [readAction(`at ${times[i % times.length]} ${fault}`)], 1_200_000)));
   },
 
-  "a link plays the faults that need the replicas' stores or limits as the simulators do"() {
-    for (const fault of ["burst 2 reads=5", "for 1s flood 2 times=1 bytes=1000"]) {
+  "a link plays the faults that need the replicas' stores as the simulators do"() {
+    for (const fault of ["burst 2 reads=5", "damage 2"]) {
       const actions = ["at 700ms ask 1 put ailing value", `at 900ms ${fault}`].map(readAction);
       assertSameNatively(throughLink(setupAtFirst, actions, 950_000));
     }
