@@ -122,7 +122,8 @@ def test_runs_move_and_delete_only_their_own_files(box, phase, flags):
     mine = [box.write(f"logs/{folder}/{file}", "mine\n")
             for folder in (name, f"before/{name}", f"before/{name}-older", f"before/{name}-idle")
             for file in ("answers.md", "server.txt.1", "script.txt", "server-1.log", "hand_in/server.txt",
-                         "logs/notes.txt", "data/times.csv", "data/node1.copy/journal")]
+                         "logs/notes.txt", "data/times.csv", "data/node1.copy/journal", "logs/server-9.log",
+                         "data/node9/journal")]
     for key in "first", "second":
         used_run(box, key, phase, *flags)
     box.quintet("run", "--phase", phase, "--base-port", 0, *flags, "--log-levl", "debug", status=2)
@@ -133,6 +134,15 @@ def test_runs_move_and_delete_only_their_own_files(box, phase, flags):
     assert [folders_with(box, key) for key in ("first", "second", "third")] == [[], [f"before/{name}"], [name]]
     others = {path for path in box.folder.glob("logs/before/*-*/**/*") if path.is_file()}
     assert others <= set(mine), "the runs that were replaced are gone"
+
+
+def test_a_run_changes_nothing_behind_a_link_in_the_place_of_an_earlier_run(box):
+    mine = box.write("hand_in/server.txt", "mine\n")
+    (box / "logs/before").mkdir(parents=True)
+    (box / "logs/before/phase1_sockets").symlink_to(mine.parent)
+    for key in "first", "second":
+        used_run(box, key)
+    assert list(mine.parent.iterdir()) == [mine] and mine.read_text() == "mine\n"
 
 
 def test_server_txt_has_nothing_of_a_log_that_was_kept_from_an_earlier_run(box):

@@ -54,7 +54,7 @@ bool has_lasting_data(const Plan& plan) {
     }
     has_data = has_data || std::filesystem::exists(data_folder(plan, {node}));
   }
-  return has_data;
+  return has_data && has_peers(plan.phase);
 }
 
 std::vector<std::string> running_under(const Path& root) {
@@ -87,8 +87,16 @@ bool is_idle_run(const Path& folder) {
   return logs::read_timed_lines(logs::logs_among(files), take) && is_idle;
 }
 
+/// A link in the place of an earlier run leads to a user's files, so only the link goes.
+void remove_if_link(const Path& folder) {
+  if (std::filesystem::is_symlink(folder)) {
+    std::filesystem::remove(folder);
+  }
+}
+
 /// Throws std::filesystem::filesystem_error.
 void remove_earlier_run(const Path& folder) {
+  remove_if_link(folder);
   remove_run_files(folder);
   remove_if_empty(folder);
 }
@@ -107,6 +115,7 @@ std::string move_earlier_run(const Plan& plan) {
   const Path before = before_of(folder, is_idle ? "-idle" : "");
   remove_earlier_run(is_idle ? before : before_of(folder, "-older"));
   if (!is_idle) {
+    remove_if_link(before);
     move_run_files(before, before_of(folder, "-older"));
   }
   move_run_files(folder, before);

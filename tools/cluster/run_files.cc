@@ -2,6 +2,8 @@
 
 #include <array>
 #include <cstdint>
+#include <fstream>
+#include <string>
 
 #include "tools/cluster/cluster_plan.h"
 #include "tools/logs/steps/scene_text.h"
@@ -13,6 +15,15 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::array<std::string_view, 2> run_subfolders{"logs", "data"};
+
+/// Whether the run had this node. Otherwise a name with its number is a user's, such as a copy of
+/// node 1's. Only a run makes the error file, and a data directory names its node.
+bool had_node(const fs::path& folder, const Plan& plan, NodeId node) {
+  std::string owner;
+  std::getline(std::ifstream{folder / data_folder(plan, node) / "owner"}, owner);
+  return node.value == 1 || fs::exists(folder / error_file(plan, node)) ||
+         owner.contains(" node=" + std::to_string(node.value) + " ");
+}
 
 void remove_empty_subfolders(const fs::path& folder) {
   for (const std::string_view name : run_subfolders) {
@@ -41,6 +52,9 @@ std::vector<fs::path> run_files_in(const fs::path& folder) {
   add(cluster_log_file(plan));
   for (std::uint32_t number = 1; number <= replicas_max; ++number) {
     const NodeId node{number};
+    if (!had_node(folder, plan, node)) {
+      continue;
+    }
     add(log_file(plan, node));
     add(error_file(plan, node));
     add(data_folder(plan, node));
