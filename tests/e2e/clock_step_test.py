@@ -48,6 +48,11 @@ def test_a_violation_beside_a_step_is_found(box, wrong, one_client):
     assert re.search(r"The wrong answer is in line \d+ of .*: get a -> ok 1", checked.out)
 
 
+def test_a_proof_beside_a_possible_step_comes_with_a_note_on_the_clock(box):
+    log = played(box, ["put 1", "get 1", "put 2", "get 1"], {2: 2000}, name="c{}")
+    assert "the clock was set back" in box.quintet("check", log, status=1).err
+
+
 def test_a_step_that_hides_a_violation_gives_no_yes(box):
     box.quintet("check", played(box, ["put 1", "put 2", "get 1"], {2: 450}, one_client=True), status=2)
     box.quintet("check", played(box, ["put 1", "get 1", "get 1", "put 2", "get 1"], {4: 700}), status=2)
@@ -81,7 +86,7 @@ def test_joined_logs_of_several_clients_keep_their_verdict(box, last, status):
     logs = [path.read_text() for path in sorted(box.folder.glob("logs/*/c?.log"))]
     random.Random(1).shuffle(logs)
     checked = box.quintet("check", box.write("all.log", "".join(logs)), status=status)
-    assert "clock" not in checked.out + checked.err
+    assert "clock" not in checked.out and ("unless logs were joined" in checked.err) == (status == 1)
 
 
 def test_late_lines_of_a_servers_threads_are_no_step(box):

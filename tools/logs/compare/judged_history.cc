@@ -295,8 +295,10 @@ Judgement JudgedHistory::judge(const checker::CheckLimits& limits, std::vector<C
   }
   // A violation must remain whether the clock was set back, or the lines are only out of order.
   Judgement judgement = undone.judge_by_times(limits);
-  if (!is_certain &&
-      (judgement.verdict == Verdict::no ? trusts_lines : judgement.verdict == as_logged.verdict)) {
+  const bool stays_as_logged =
+      !is_certain &&
+      (judgement.verdict == Verdict::no ? trusts_lines : judgement.verdict == as_logged.verdict);
+  if (stays_as_logged && as_logged.verdict != Verdict::no) {
     return as_logged;
   }
   const ClockStep& step = is_certain ? *certain : steps.front();
@@ -305,6 +307,9 @@ Judgement JudgedHistory::judge(const checker::CheckLimits& limits, std::vector<C
       {.why = std::string{place.file} + ": line " + std::to_string(place.line) + ": " +
               set_back_text(step.when) +
               (is_certain ? "" : ", unless logs were joined: then give each log as its own file")});
+  if (stays_as_logged) {
+    return as_logged;  // the note warns that the proof's times may be the clock's fault
+  }
   if (judgement.verdict == Verdict::no && (as_logged.verdict == Verdict::no || !trusts_lines)) {
     return judgement;
   }
