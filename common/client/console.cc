@@ -176,8 +176,12 @@ Result<wire::LineRequest> request_in(std::string_view line) {
     return parsed.error();
   }
   if (is_malformed(request)) {
-    if (line.substr(0, line.find(' ')).contains('\0')) {
+    const ByteView first_word = line.substr(0, line.find(' '));
+    if (first_word.contains('\0')) {
       return Error{"the line has zero bytes, as in UTF-16: save the file as UTF-8"};
+    }
+    if (first_word.contains(';')) {
+      return Error{"semicolons separate cells only if all cells are quoted: use commas"};
     }
     // The server's own text names MULTI too, which is not possible here.
     const bool is_unknown = request.reason == FailureReason::unknown_verb;

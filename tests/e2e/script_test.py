@@ -142,7 +142,8 @@ def test_a_fault_may_be_a_spreadsheets_row(box, row):
 
 
 @pytest.mark.parametrize("rest, why", [
-    ("PUTT k v", "line 3: an unknown verb"), ("PUT k, v", "line 3: "), ("GET", "line 3: "),
+    ("PUTT k v", "line 3: an unknown verb"), ("PUT;k;v", "line 3: semicolons"),
+    ("PUT k, v", "line 3: "), ("GET", "line 3: "),
     ("MULTI", "line 3: .*batch"), ("KILL 2", "line 3: the choices are"), ("UDP 5555", "line 3: the choices are"),
     ("KILL\nRESTART\nRESTART", "line 5: RESTART has no KILL"), ("EXIT\nKILL", "line 4: it comes after EXIT")])
 def test_a_wrong_line_is_refused_with_its_number_before_anything_starts(box, rest, why):
