@@ -239,9 +239,10 @@ def test_a_restart_without_the_peers_in_its_flags_still_needs_the_secret(box, ph
     replicas.start_all()
     replicas.works()
     replicas[1].kill()
-    for peers in f"2={replicas.rpc[2]}", None:
-        said = refusal(box, phase, *password_and_tls, node=1, rpc=replicas.rpc[1], data="data1", peers=peers)
-        assert "--cluster-secret" in said
+    for flags, needed in [(["--peers", f"2={replicas.rpc[2]}"], "--cluster-secret"),
+                          (["--join"], "--cluster-secret"),
+                          ([], "with --join")]:
+        assert needed in refusal(box, phase, *password_and_tls, *flags, node=1, rpc=replicas.rpc[1], data="data1")
 
 
 def test_an_http_request_executes_nothing(box):

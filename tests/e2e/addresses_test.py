@@ -37,7 +37,7 @@ def server(module_box, with_hosts):
     pytest.param("udp", True, b"PING\n", b"OK", id="udp"),
     pytest.param("http", False, b"GET /healthz HTTP/1.0\n\n", b"200", id="http"),
     pytest.param("resp", False, b"PING\r\n", b"PONG", id="resp"),
-    pytest.param("memcache", True, b"\0\1\0\0\0\1\0\0get a\r\n", b"END", id="memcache_datagrams"),
+    pytest.param("memcache", False, b"get a\r\n", b"END", id="memcache"),
 ])
 def test_each_port_is_served_at_each_address(server, host, port, udp, question, answer):
     with connect(server.ports[port], host, udp=udp) as client:
