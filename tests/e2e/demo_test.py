@@ -49,7 +49,8 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     assert (box / "logs/report.html").stat().st_mode & 0o077 == 0, "a later report may have a user's values"
 
     box.run("bash", "-c", '. "$0" && remove_demo logs/demo', ROOT / "tools/logs/run_files.sh")
-    assert sorted(box.folder.glob("logs/demo/**/*")) == [folder, folder / "notes.md"], "the list has every file"
+    assert sorted(box.folder.glob("logs/demo/**/*")) == [folder, folder / "notes.md"], \
+        "remove_demo deletes every file that the demo makes, and keeps the notes"
 
 
 def test_a_users_files_stay_and_a_users_log_keeps_the_report_private(box):

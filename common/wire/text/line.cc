@@ -317,7 +317,7 @@ constexpr auto errors_for_bytes = [] {
   return errors;
 }();
 
-/// A user can't see such a byte in the own request, so the usual error would seem false.
+/// Users can't see these bytes in their requests, so the usual error would seem false to them.
 void name_invisible_byte(ByteView line, LineRequest& request) {
   const std::size_t verb_end = std::min(line.find(' '), line.size());
   const ByteView verb_and_key = line.substr(0, line.find(' ', verb_end + 1));
