@@ -39,6 +39,16 @@ Result<> check_addresses(const ReplicaFlags& flags) {
              : Result<>{};
 }
 
+/// Fails if these flags are unsafe for a replica that has peers.
+Result<> check_safe_with_peers(const ReplicaFlags& flags) {
+  if (flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()) {
+    return Error{
+        "--tls-client-certs optional would let every client act as a replica: give all "
+        "replicas a --cluster-secret"};
+  }
+  return {};
+}
+
 void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
   target.uses_snapshot_rule = true;
   const auto read = [&target](std::string_view text) {
@@ -81,15 +91,6 @@ std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags) {
   const bool is_fixed =
       !flags.uses_snapshot_rule || flags.snapshot_every != ReplicaFlags{}.snapshot_every;
   return is_fixed ? std::nullopt : std::optional{host::SnapshotRule{}};
-}
-
-Result<> check_safe_with_peers(const ReplicaFlags& flags) {
-  if (flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()) {
-    return Error{
-        "--tls-client-certs optional would let every client act as a replica: give all "
-        "replicas a --cluster-secret"};
-  }
-  return {};
 }
 
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {

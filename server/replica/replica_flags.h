@@ -44,9 +44,6 @@ struct ReplicaFlags {
 /// Returns nothing if the flags ask for a fixed interval.
 std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags);
 
-/// Fails if these flags are unsafe for a replica that has peers.
-Result<> check_safe_with_peers(const ReplicaFlags& flags);
-
 /// Declares these flags and the program's own flags. The parser then refuses a --fail for a role
 /// that the program does not have.
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target);

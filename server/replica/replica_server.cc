@@ -256,11 +256,6 @@ Result<Service*> ReplicaParts::open_service() {
   if (Result<> recovered = open_replica(); !recovered) {
     return recovered.error();
   }
-  // The recovered member list may have peers that the flags don't name, so check the flags again.
-  if (const Result<> safe = check_safe_with_peers(flags);
-      !safe && replica->members().members.size() > 1) {
-    return safe.error();
-  }
   health = std::make_unique<HealthWatch>(HealthWatch::Sources{
       .host = *replica,
       .transport = *transport,
