@@ -28,7 +28,7 @@ quintet_library(sim HAS common/sim/ USES main_loop os scenario checker)
 quintet_library(console HAS common/client/ phase1_sockets/client/ phase1_sockets/tcp_client.cc phase1_sockets/udp_client.cc
   USES os)
 quintet_library(sockets HAS phase1_sockets/ USES net line_dialect FAST)
-quintet_library(front_door HAS server/ common/store/service/ USES sockets dialects members FAST)
+quintet_library(front_door HAS server/ USES sockets dialects members FAST)
 quintet_library(dialects_sim HAS common/sim/dialects/ common/sim/program/ USES sim dialects line_dialect)
 quintet_program(tcp_client phase1_sockets/client/tcp_client_main.cc USES console)
 quintet_program(udp_client phase1_sockets/client/udp_client_main.cc USES console)

@@ -8,10 +8,10 @@
 #include "common/os/process/server_process.h"
 #include "common/os/process/start_failure.h"
 #include "common/os/process/version.h"
-#include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 #include "server/server.h"
+#include "server/store/backend.h"
 
 namespace kv::sockets {
 namespace {

@@ -6,10 +6,10 @@
 #include "common/os/process/before_main.h"
 #include "common/os/process/port_argument.h"
 #include "common/os/process/server_process.h"
-#include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
 #include "phase2_rpc/server/program/lock_log.h"
 #include "phase2_rpc/server/program/service_program.h"
+#include "server/store/backend.h"
 
 int main(int argc, char** argv) {
   using namespace kv;

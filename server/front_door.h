@@ -27,10 +27,10 @@
 #include "common/os/metric.h"
 #include "common/os/process/server_flags.h"
 #include "common/os/sockets/address.h"
-#include "common/store/service/expiry_sweeper.h"
 #include "phase1_sockets/tcp_server.h"
 #include "phase1_sockets/udp_server.h"
 #include "server/access/access_policy.h"
+#include "server/store/expiry_sweeper.h"
 
 namespace kv::server {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "common/os/clock.h"
-#include "common/store/service/local_time.h"
 #include "common/wire/logfmt.h"
+#include "server/store/local_time.h"
 
 namespace kv::server {
 

@@ -2,7 +2,7 @@
 find_files(sources GLOB_RECURSE *_test.cc test_*.cc)
 if(mode STREQUAL tsan)
   # Only tests with threads. The others can't have races, and would be many times slower.
-  list(FILTER sources INCLUDE REGEX "^common/(client|os|replica|storage|store/service)/|^phase[12]_|^server/|sharded_store_test|role_threads_test|\
+  list(FILTER sources INCLUDE REGEX "^common/(client|os|replica|storage)/|^phase[12]_|^server/|sharded_store_test|role_threads_test|\
 store_view_test|bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-z_]*_test|(^|/)test_")
   list(FILTER sources EXCLUDE REGEX "^(common/replica/members|phase5_raft|tools/gateway|transcripts)/|\
 journal_format_test|link_monitor_test")
@@ -58,7 +58,7 @@ function(test_unit name pattern)
 endfunction()
 
 test_unit(sim "^(common/(sim|checker)|protocols|quintet|transcripts)/|^common/replica/(traffic|replica_recording|data_audit)_test")
-test_unit(store "^common/(store|dialects|wire)/|^tools/copy/" server_tests)
+test_unit(store "^common/(store|dialects|wire)/|^server/store/|^tools/copy/" server_tests)
 test_unit(sockets "^(common/(client|os)|phase1_sockets)/|^server/[^/]*$" server_tests)
 test_unit(rpc "^(phase2_rpc|server)/" server_tests)
 test_unit(replica "^common/" server_tests)

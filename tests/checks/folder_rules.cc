@@ -22,7 +22,6 @@ constexpr FolderRule folder_rules[] = {
     {"common/client", "core kv wire"},
     {"common/client/program", "core kv wire client os"},
     {"common/store", "core kv wire", "", true},
-    {"common/store/service", "core kv store os replica"},
     {"common/dialects", "core kv wire store"},
     {"common/dialects/line", "core kv wire store", "", true},
     {"common/storage", "core kv wire store", "", true},
@@ -35,10 +34,11 @@ constexpr FolderRule folder_rules[] = {
     {"common/sim/dialects", "core kv wire store dialects dialects/line replica replica/loop sim",
      "", true},
     {"common/sim/program", "os sim sim/dialects"},
-    {"phase1_sockets", "core kv wire client client/program store store/service dialects/line os"},
-    {"phase2_rpc", "core kv wire client store os", "client/program store/service"},
+    {"phase1_sockets", "core kv wire client client/program store server/store dialects/line os"},
+    {"phase2_rpc", "core kv wire client store os", "client/program server/store"},
     {"phase2_rpc/server/program", "core kv wire store os phase2_rpc server"},
-    {"server", "core kv wire store store/service dialects dialects/line os phase1_sockets"},
+    {"server", "core kv wire store dialects dialects/line os phase1_sockets server/store"},
+    {"server/store", "core kv store os replica"},
     {"server/replica", "core kv wire store os replica replica/threads phase2_rpc server"},
     {"phase3_2pc", "core kv wire store replica", "os sim sim/program", true},
     {"phase4_paxos", "core kv wire store replica", "os replica/threads sim sim/program", true},
@@ -56,7 +56,7 @@ constexpr FolderRule folder_rules[] = {
      "tools/lessons tools/gateway tools/backup tools/cluster tools/copy tools/watch tools/load "
      "tools/logs tools/judge"},
     {"tools/lessons",
-     "core wire client store/service os checker sim phase1_sockets phase2_rpc server "
+     "core wire client server/store os checker sim phase1_sockets phase2_rpc server "
      "phase2_rpc/server/program client/program tools/playground tools/logs",
      "tools"},
     {"tools/gateway", "core kv wire store os phase2_rpc/server/program"},

@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
       {"phase5_raft/a.cc", "phase5_raft/server/program.h"},
       {"phase5_raft/server_main.cc", "phase4_paxos/server/program.h"},
       {"phase2_rpc/server_main.cc", "server/replica/replica_server.h"},
-      {"common/os/net/a.cc", "common/store/service/backend.h"},
+      {"common/os/net/a.cc", "server/store/backend.h"},
   };
   for (const auto& [from, to] : forbidden) {
     BOOST_TEST(broken(from, "\n" + including(to)) == "include_arrow:2", from << " to " << to);

@@ -25,10 +25,10 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/kv/service.h"
-#include "common/store/service/deduplicator.h"
 #include "common/wire/fields.h"
 #include "common/wire/text/legacy.h"
 #include "common/wire/text/line.h"
+#include "server/store/deduplicator.h"
 
 namespace kv {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/store/service/store_service.h"
+#include "server/store/store_service.h"
 
 namespace kv::rpc {
 namespace {

@@ -14,8 +14,6 @@
 #include "common/checker/linearizability.h"
 #include "common/core/random.h"
 #include "common/os/clock.h"
-#include "common/store/service/deduplicator.h"
-#include "common/store/service/store_service.h"
 #include "common/store/sharded_store.h"
 #include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
@@ -23,6 +21,8 @@
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
 #include "phase2_rpc/server/work_pool.h"
+#include "server/store/deduplicator.h"
+#include "server/store/store_service.h"
 #include "tests/common/checker/history_text.h"
 #include "tests/phase2_rpc/relay.h"
 

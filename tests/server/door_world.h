@@ -17,10 +17,10 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/store/service/deduplicator.h"
-#include "common/store/service/store_service.h"
 #include "server/front_door.h"
 #include "server/http/status_pages.h"
+#include "server/store/deduplicator.h"
+#include "server/store/store_service.h"
 #include "tests/must.h"
 
 namespace kv::server {

@@ -11,7 +11,7 @@ folders := common/kv common/wire common/store common/storage common/replica comm
 left_out := $(addprefix %/,sharded_store.cc change_feed.cc watch.cc resuming_watch.cc \
   runner.cc note_files.cc history.cc json_break.cc swarm.cc shrink.cc \
   search.cc server/program.cc) \
-  $(addsuffix /%,common/store/service common/replica/threads common/sim/dialects common/sim/draw common/sim/program \
+  $(addsuffix /%,common/replica/threads common/sim/dialects common/sim/draw common/sim/program \
     phase4_paxos/threads phase5_raft/cs3700)
 sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc $1/*/*.cc $1/*/*/*.cc)) $(wildcard $1/module_main.cc)
 name_of = $(subst /,_,$1)

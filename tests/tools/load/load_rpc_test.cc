@@ -10,11 +10,11 @@
 
 #include "common/os/clock.h"
 #include "common/os/process/descriptor.h"
-#include "common/store/service/store_service.h"
 #include "common/store/sharded_store.h"
 #include "phase2_rpc/server/kv_skeleton.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
+#include "server/store/store_service.h"
 #include "tests/phase1_sockets/fake_servers.h"
 #include "tests/tools/load/connected_load.h"
 #include "tools/load/clients/load_run.h"

@@ -5,10 +5,10 @@
 #include <array>
 #include <future>
 
-#include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
 #include "phase1_sockets/client/udp_transport.h"
 #include "server/front_door.h"
+#include "server/store/backend.h"
 #include "tools/lessons/sockets/socket_stage.h"
 
 namespace kv::lessons {

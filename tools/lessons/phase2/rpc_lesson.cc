@@ -12,7 +12,6 @@
 
 #include "common/os/clock.h"
 #include "common/os/process/this_thread.h"
-#include "common/store/service/backend.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/console/rpc_transport.h"
 #include "phase2_rpc/rpc_frame.h"
@@ -21,6 +20,7 @@
 #include "phase2_rpc/server/program/lock_log.h"
 #include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/work_pool.h"
+#include "server/store/backend.h"
 #include "tools/lessons/sockets/socket_stage.h"
 
 namespace kv::lessons {

@@ -1,4 +1,4 @@
-#include "common/store/service/deduplicator.h"
+#include "server/store/deduplicator.h"
 
 #include <atomic>
 #include <deque>
@@ -14,7 +14,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
-#include "common/store/service/store_service.h"
+#include "server/store/store_service.h"
 #include "tests/eventually.h"
 
 namespace kv {

@@ -1,4 +1,4 @@
-#include "common/store/service/expiry_sweeper.h"
+#include "server/store/expiry_sweeper.h"
 
 #include <utility>
 

@@ -8,9 +8,9 @@
 
 #include "common/os/metric.h"
 #include "common/os/process/limits/memory_limit.h"
-#include "common/store/service/deduplicator.h"
-#include "common/store/service/evictor.h"
-#include "common/store/service/store_service.h"
+#include "server/store/deduplicator.h"
+#include "server/store/evictor.h"
+#include "server/store/store_service.h"
 
 namespace kv {
 

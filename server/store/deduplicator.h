@@ -24,7 +24,7 @@
 #include "common/core/mutex.h"
 #include "common/kv/command.h"
 #include "common/kv/service.h"
-#include "common/store/service/id_table.h"
+#include "server/store/id_table.h"
 
 namespace kv {
 

@@ -1,4 +1,4 @@
-#include "common/store/service/evictor.h"
+#include "server/store/evictor.h"
 
 #include <algorithm>
 #include <string>

@@ -1,4 +1,4 @@
-#include "common/store/service/local_time.h"
+#include "server/store/local_time.h"
 
 #include <algorithm>
 

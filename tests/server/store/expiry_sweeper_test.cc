@@ -1,4 +1,4 @@
-#include "common/store/service/expiry_sweeper.h"
+#include "server/store/expiry_sweeper.h"
 
 #include <memory>
 #include <string>
@@ -6,7 +6,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/store/service/store_service.h"
+#include "server/store/store_service.h"
 #include "tests/must.h"
 
 namespace kv {

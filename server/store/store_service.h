@@ -10,9 +10,9 @@
 #include "common/os/clock.h"
 #include "common/os/process/limits/memory_guard.h"
 #include "common/store/changes/change_feed.h"
-#include "common/store/service/local_time.h"
 #include "common/store/sharded_store.h"
 #include "common/store/store.h"
+#include "server/store/local_time.h"
 
 namespace kv {
 

@@ -9,7 +9,7 @@
 
 #include "common/core/mutex.h"
 #include "common/kv/service.h"
-#include "common/store/service/key_ages.h"
+#include "server/store/key_ages.h"
 
 namespace kv {
 

@@ -1,4 +1,4 @@
-#include "common/store/service/deduplicator.h"
+#include "server/store/deduplicator.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "common/store/service/id_table.h"
+#include "server/store/id_table.h"
 
 #include <algorithm>
 #include <bit>

@@ -1,10 +1,10 @@
-#include "common/store/service/evictor.h"
+#include "server/store/evictor.h"
 
 #include <string>
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/store/service/store_service.h"
+#include "server/store/store_service.h"
 
 namespace kv {
 BOOST_AUTO_TEST_SUITE(phase1_evictor)

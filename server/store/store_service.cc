@@ -1,4 +1,4 @@
-#include "common/store/service/store_service.h"
+#include "server/store/store_service.h"
 
 #include <chrono>
 #include <thread>
