@@ -9,7 +9,7 @@ namespace kv::sockets {
 Connection::State LineConnection::feed(ByteView bytes, Bytes& out) {
   output_ = &out;
   const State state =
-      conversation_.feed(bytes, context_.now_if_logged(), context_.lines, out, *this);
+      conversation_.feed(bytes, context_.log.begin_requests(), context_.lines, out, *this);
   output_ = nullptr;
   needs_auth_ = conversation_.needs_auth();
   return state;
@@ -22,8 +22,10 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
   context_.name_for_log(command);
   context_.counters.count(command.verb);
   const host::OperationScope scope;
-  if (context_.logs_requests) {
+  if (context_.log.logs_requests()) {
     context_.log.request(logged_client(), number, command);
+  } else {
+    context_.log.skip(1);  // under load, the log has a gap
   }
   // A write with an ID may be a retry. try_now() executes it unless the Deduplicator knows the ID.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
@@ -33,8 +35,8 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
 }
 
 void LineConnection::answer(std::uint64_t number, const ReplyView& reply, Bytes& out) {
-  if (context_.logs_requests) {
-    const dialects::LineConversation::Asked asked = conversation_.asked(number);
+  const dialects::LineConversation::Asked asked = conversation_.asked(number);
+  if (context_.log.admits_answer(reply.status, asked.at)) {
     context_.log.answer(logged_client(), number, asked.command, reply, asked.at);
   }
   conversation_.answer(number, reply, out);
@@ -61,9 +63,9 @@ bool LineConnection::may_continue() {
 
 // --- the look-ahead's shortcut -------------------------------------------------------------------
 
-/// The shortcut writes no log lines, so it is closed if the log wants each request.
+/// The shortcut writes no log lines, so it is closed while requests are logged.
 dialects::LookAhead::Shortcut LineConnection::shortcut() {
-  return {.open = !context_.logs_requests,
+  return {.open = !context_.log.logs_requests(),
           .requests_more = requests_left_,
           .answer_bytes = home_.limits.output_bytes_max};
 }
@@ -71,6 +73,7 @@ dialects::LookAhead::Shortcut LineConnection::shortcut() {
 void LineConnection::served(const dialects::LookAhead::Served& served) {
   requests_left_ -= served.gets + served.puts - 1;
   has_executed_ = true;
+  context_.log.skip(served.gets + served.puts);
   context_.counters.count(Verb::get, served.gets);
   context_.counters.count(Verb::put, served.puts);
 }

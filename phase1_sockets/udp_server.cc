@@ -42,7 +42,7 @@ bool UdpServer::receive_batch() {
   if (got < 0) {
     return errno == EINTR;  // after any other error, the next datagram wakes us
   }
-  const Instant now = context_.now_if_logged();
+  const Instant now = context_.log.begin_requests();
   for (std::size_t i = 0; i < static_cast<std::size_t>(got); ++i) {
     Request& request = requests_[i];
     request.at = now;
@@ -121,8 +121,10 @@ void UdpServer::execute(Command& command, Request& request) {
   context_.counters.count(command.verb);
   request.number = ++last_number_;
   const host::OperationScope scope;
-  if (context_.logs_requests) {
+  if (context_.log.logs_requests()) {
     context_.log.request(logged_client(request.from), request.number, command);
+  } else {
+    context_.log.skip(1);  // under load, the log has a gap
   }
   // A write with an ID may be a retry. try_now() executes it unless the Deduplicator knows the ID.
   if (ReplyView reply; context_.service.try_now(command, reply)) {
@@ -134,7 +136,7 @@ void UdpServer::execute(Command& command, Request& request) {
 // --- step 5: answer ------------------------------------------------------------------------------
 
 void UdpServer::answer(const Command& command, const ReplyView& reply, const Request& request) {
-  if (context_.logs_requests) {
+  if (context_.log.admits_answer(reply.status, request.at)) {
     context_.log.answer(logged_client(request.from), request.number, command, reply, request.at);
   }
   const std::size_t begin = output_.size();

@@ -395,6 +395,7 @@ void FrontDoor::stop() {
   for (const auto& worker : workers_) {
     worker->context.log.flush();  // so that the next line is the last one
   }
+  workers_.front()->context.log.review_gap(/*is_stopping=*/true);
   workers_.front()->context.log.write(Level::info, wire::event_field(wire::Event::stopped));
 }
 

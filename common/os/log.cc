@@ -23,6 +23,7 @@
 #include "common/os/log_sample.h"
 #include "common/os/process/signal_watch.h"
 #include "common/os/process/standard_output.h"
+#include "common/os/request_budget.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
@@ -310,7 +311,8 @@ Log::Log(Options options, std::shared_ptr<Sink> sink)
     : options_{std::move(options)},
       sink_{std::move(sink)},
       queue_{new Queue{sink_}},
-      shared_{wants(Level::debug) ? std::make_unique<SharedBatch>(*this) : nullptr} {}
+      shared_{wants(Level::debug) ? std::make_unique<SharedBatch>(*this) : nullptr},
+      request_budget_{std::make_unique<RequestBudget>(options_.level == Level::info)} {}
 
 Log::~Log() {
   close();

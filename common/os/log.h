@@ -26,6 +26,8 @@
 
 namespace kv::host {
 
+class RequestBudget;
+
 /// Formats UTC with microseconds: `2026-11-20T12:00:00.123456Z`. It formats the date once a second.
 class TimeStamp {
  public:
@@ -59,6 +61,8 @@ class Log {
     /// Only the owner and the group may use the file, since it has keys. A file that exists already
     /// loses the access of others; if that fails, standard error has the reason.
     bool hidden_from_others = false;
+    /// For servers: the file can't fill its volume (LogLimit), and a deleted file is replaced.
+    bool has_size_limit = false;
   };
 
   /// How many batches may wait, whatever their size.
@@ -85,6 +89,9 @@ class Log {
   /// Whether heartbeats are worth their lines while no client waits for them.
   bool wants_idle_traffic() const { return wants(Level::debug) && !options_.steps; }
 
+  /// The classes that log a server's requests ask it. At level debug it admits all.
+  RequestBudget& request_budget() { return *request_budget_; }
+
   /// Lines dropped since the start.
   std::uint64_t lines_dropped() const;
 
@@ -105,6 +112,7 @@ class Log {
   std::shared_ptr<Sink> sink_;
   std::unique_ptr<Queue> queue_;         // null after close()
   std::unique_ptr<SharedBatch> shared_;  // null above level debug
+  const std::unique_ptr<RequestBudget> request_budget_;
 };
 
 /// Writes the log lines of one thread. Must not outlive its Log.

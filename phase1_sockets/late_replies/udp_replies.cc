@@ -23,8 +23,8 @@ void UdpServer::submit(const Command& command, const Request& request) {
   pending = {.command = {}, .request = request, .is_waiting = true};
   pending.command.verb = command.verb;
   pending.command.origin = command.origin;
-  if (request.is_legacy) {  // a legacy answer repeats the key and the value
-    pending.command.key = command.key;
+  pending.command.key = command.key;  // for the log, if the request fails or is slow
+  if (request.is_legacy) {            // a legacy answer repeats the value too
     pending.command.value = command.value;
   }
   ++unanswered_;

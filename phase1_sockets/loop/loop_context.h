@@ -35,7 +35,6 @@ struct LoopContext {
         service(its_service),
         near_store(its_service.near_store()),
         log(*loop, to),
-        logs_requests(log.wants_requests()),
         deadlines(*loop, timeouts) {
     loop->at_turn_end([this] { end_turn(); });
   }
@@ -57,19 +56,15 @@ struct LoopContext {
   /// Gives a request without an ID a name if the log will show it, so that all its log lines can be
   /// found on every node. The name has no other effect.
   void name_for_log(Command& command) {
-    if (logs_requests && next_name != 0 && command.origin.client.empty()) {
+    if (log.logs_requests() && next_name != 0 && command.origin.client.empty()) {
       command.origin.sequence = std::exchange(next_name, next_name + name_step);
     }
   }
-
-  /// Reads the clock only if the log needs the duration of requests.
-  Instant now_if_logged() { return logs_requests ? log.read_clock() : Instant{}; }
 
   const std::unique_ptr<host::EventLoop> loop;
   Service& service;         // use gather(): the loop calls begin() at the end of its turn
   Store* const near_store;  // the service's store if only this thread uses it, or null
   RequestLog log;
-  const bool logs_requests;  // whether the log has every request
   host::Deadlines deadlines;
   LoopCounters counters;
   std::uint64_t next_name = 0;  // 0: use the connection's numbers

@@ -81,7 +81,34 @@ class RequestLog::LineWriter {
 };
 
 RequestLog::RequestLog(host::EventLoop& loop, host::Log& log)
-    : writer_(log), flush_(loop, [this] { writer_.flush(); }) {}
+    : loop_(loop),
+      budget_(log.request_budget()),
+      writer_(log),
+      flush_(loop, [this] { writer_.flush(); }),
+      review_(loop, [this] { review_gap(/*is_stopping=*/false); }) {}
+
+/// In a gap, all requests of a turn share one reading of the clock.
+Instant RequestLog::decide(bool& logs) {
+  if (budget_.is_in_gap() && !budget_.logs(loop_.turn_time())) {
+    logs = false;
+    return loop_.turn_time();
+  }
+  const Instant now = read_clock();
+  if (const auto notice = budget_.on_arrival(now)) {
+    end(Level::info, begin(Level::info, notice->size()).text(*notice));
+    review_.arm(host::RequestBudget::review_interval);
+  }
+  logs = budget_.logs(now);
+  return now;
+}
+
+void RequestLog::review_gap(bool is_stopping) {
+  if (const auto notice = budget_.review(read_clock(), is_stopping)) {
+    write(Level::info, *notice);
+  } else if (budget_.is_in_gap()) {
+    review_.arm(host::RequestBudget::review_interval);
+  }
+}
 
 Instant RequestLog::read_clock() {
   now_ = host::run_now();
@@ -92,8 +119,13 @@ Instant RequestLog::read_clock() {
   return now_;
 }
 
-[[gnu::flatten]] void RequestLog::request(const LoggedClient& client, std::uint64_t number,
-                                          const Command& command) {
+void RequestLog::request(const LoggedClient& client, std::uint64_t number, const Command& command) {
+  budget_.spend();
+  write_request(client, number, command, /*is_late=*/false);
+}
+
+[[gnu::flatten]] void RequestLog::write_request(const LoggedClient& client, std::uint64_t number,
+                                                const Command& command, bool is_late) {
   LineWriter line = begin(Level::info, client.address.size() + quoted_bytes_max(command.key));
   const char* const op = line.text(wire::event_field(wire::Event::request)).text(" op=").at();
   line.id(client, number, command.origin);
@@ -106,13 +138,14 @@ Instant RequestLog::read_clock() {
   if (command.verb != Verb::ping) {
     line.text(" key=").value(command.key);
   }
-  if (takes_value(command.verb) || command.verb == Verb::batch) {
+  // A request that has waited for its answer has not kept its value.
+  if (!is_late && (takes_value(command.verb) || command.verb == Verb::batch)) {
     line.text(" bytes=").number(command.value.size());
   }
   if (command.lives_ms != 0) [[unlikely]] {
     line.text(" lives_ms=").number(command.lives_ms);
   }
-  end(Level::info, line);
+  end(Level::info, is_late ? line.text(" late=yes") : line);
 }
 
 // GCC loses track of which name has which length, and sees copy_ends<4>() read beyond "ok".
@@ -121,6 +154,11 @@ Instant RequestLog::read_clock() {
 [[gnu::flatten]] void RequestLog::answer(const LoggedClient& client, std::uint64_t number,
                                          const Command& command, const ReplyView& reply,
                                          Instant asked_at) {
+  if (!budget_.logs(asked_at)) {
+    read_clock();  // for a current wall_offset_
+    now_ = asked_at;
+    write_request(client, number, command, /*is_late=*/true);
+  }
   const Duration took = read_clock() - asked_at;
   const bool has_why = reply.status >= Status::bad_request && !reply.why.empty();
   LineWriter line =
@@ -142,7 +180,10 @@ Instant RequestLog::read_clock() {
 #pragma GCC diagnostic pop
 
 void RequestLog::malformed(const LoggedClient& client, std::size_t bytes) {
-  if (!writer_.wants(Level::warn)) {
+  bool logs = false;
+  const Instant now = wants_requests() ? decide(logs) : loop_.turn_time();
+  logs ? budget_.spend() : budget_.skip(1);
+  if (!writer_.wants(Level::warn) || !(logs || budget_.admits_malformed(now))) {
     return;
   }
   read_clock();

@@ -6,6 +6,9 @@
 // `op` is the client's ID. A request without one gets a name from the loop or a number from its
 // connection. The log shows keys, quoted where needed. It never shows values or invalid bytes.
 // The answer to a request that has failed ends with the reason: `why="the key is in doubt"`.
+//
+// Under load, host::RequestBudget leaves requests out. If such a request fails or is slow, it gets
+// both lines at its end, and the first one has `late=yes`.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +19,7 @@
 #include "common/kv/command.h"
 #include "common/os/log.h"
 #include "common/os/net/event_loop.h"
+#include "common/os/request_budget.h"
 
 namespace kv::sockets {
 
@@ -30,14 +34,21 @@ class RequestLog {
  public:
   RequestLog(host::EventLoop& loop, host::Log& log);
 
-  /// Check this before you build anything for request() and answer().
+  /// Whether the log's level has requests at all.
   bool wants_requests() const { return writer_.wants(Level::info); }
 
-  /// Reads the clock. The next lines use this time until the next call: each answer gets its own
-  /// time, a request uses the last one.
-  Instant read_clock();
-
+  /// Call it when some requests have arrived together. Returns their time, for the answers.
+  Instant begin_requests() { return wants_requests() ? decide(logs_requests_) : Instant{}; }
+  /// Whether those requests are logged. If so, call request() for each, otherwise skip().
+  bool logs_requests() const { return logs_requests_; }
   void request(const LoggedClient& client, std::uint64_t number, const Command& command);
+  void skip(std::size_t requests) { budget_.skip(requests); }
+
+  /// Whether to call answer(). Ask once for a request. One that was skipped, and has succeeded at
+  /// once, need not ask.
+  bool admits_answer(Status status, Instant asked_at) {
+    return wants_requests() && (budget_.logs(asked_at) || admits_notable(status, asked_at));
+  }
   void answer(const LoggedClient& client, std::uint64_t number, const Command& command,
               const ReplyView& reply, Instant asked_at);
   void malformed(const LoggedClient& client, std::size_t bytes);
@@ -49,18 +60,33 @@ class RequestLog {
 
   /// Passes all lines on. After the loop's thread has ended, any thread may call it.
   void flush() { writer_.flush(); }
+  /// Ends a gap in the log if the load has fallen, or if the server stops.
+  void review_gap(bool is_stopping);
 
  private:
   class LineWriter;
+  Instant decide(bool& logs);
+  bool admits_notable(Status status, Instant asked_at) {
+    const Instant now = loop_.turn_time();
+    return budget_.admits_answer(status >= Status::bad_request, now - asked_at, now);
+  }
+  void write_request(const LoggedClient& client, std::uint64_t number, const Command& command,
+                     bool is_late);
+  /// The next lines use this time: each answer gets its own, and a request uses the last one.
+  Instant read_clock();
   LineWriter begin(Level level, std::size_t more_bytes);
   void end(Level level, const LineWriter& line);
 
+  host::EventLoop& loop_;
+  host::RequestBudget& budget_;
+  bool logs_requests_ = false;
   host::LogWriter writer_;
   Instant now_{};
   Duration wall_offset_{};                     // the wall clock minus the run clock
   Instant compare_again_at_ = Instant::min();  // we measure the offset once a millisecond
   std::string quoted_;                         // a buffer for a key or an ID
   host::Alarm flush_;
+  host::Alarm review_;  // armed during a gap that this loop has begun
 };
 
 }  // namespace kv::sockets

@@ -51,10 +51,10 @@ void AnswerQueue::add_request(std::uint64_t number, const Command& command, Inst
   Waiting& waiting = waiting_.emplace_back();
   waiting.command.verb = command.verb;
   waiting.command.origin = command.origin;
+  waiting.command.key = command.key;  // also for the log, if the request fails or is slow
   waiting.may_be_deferred = reads_one_key(command.verb);
   if (dialect == wire::Dialect::legacy || waiting.may_be_deferred) {
     waiting.command.wants_revision = command.wants_revision;
-    waiting.command.key = command.key;
     waiting.command.value = command.value;
   }
   waiting.at = now;

@@ -118,6 +118,7 @@ void EventLoop::begin_turn() QUINTET_LOCKS_UNCHECKED {
 
 void EventLoop::end_turn(bool sleeps) QUINTET_LOCKS_UNCHECKED {
   has_turn_ = false;
+  turn_time_ = never;
   visits_left_.store(sleeps ? visits_a_sleep_max : 0, std::memory_order_relaxed);
   turn_.unlock();
 }
@@ -137,6 +138,7 @@ void EventLoop::end_visit() QUINTET_LOCKS_UNCHECKED {
   if (!again_.empty()) {
     wake();
   }
+  turn_time_ = never;
   turn_.unlock();
 }
 

@@ -25,6 +25,7 @@
 #include "common/core/mutex.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
+#include "common/os/clock.h"
 #include "common/os/process/descriptor.h"
 
 namespace kv::host {
@@ -129,6 +130,9 @@ class EventLoop {
   /// Called at the end of each turn, including the last. Set it before run().
   void at_turn_end(std::function<void()> task) { at_turn_end_ = std::move(task); }
 
+  /// The time of the first call in this turn or visit. Later calls don't read the clock.
+  Instant turn_time() { return turn_time_ != never ? turn_time_ : turn_time_ = run_now(); }
+
   /// From any thread.
   bool is_here() const {
     return thread_.load(std::memory_order_relaxed) == std::this_thread::get_id();
@@ -187,6 +191,7 @@ class EventLoop {
   boost::intrusive::list<Alarm, boost::intrusive::constant_time_size<false>> alarms_;  // by time
   std::atomic<std::thread::id> thread_{};
   Mutex turn_;                       // held during a turn or a visit
+  Instant turn_time_ = never;        // until the turn or visit asks for it
   bool has_turn_ = false;            // only for the loop's thread
   std::atomic<int> visits_left_{0};  // in this sleep
   std::vector<InboxBase*> inboxes_;
