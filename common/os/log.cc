@@ -89,7 +89,7 @@ std::string_view TimeStamp::of(WallTime time) {
 
 // --- the sink: one thread, which writes ----------------------------------------------------------
 
-/// Runs on spdlog's thread, except where another rule is given.
+/// Runs on spdlog's thread, except with Options::writes_at_once and where another rule is given.
 struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   explicit Sink(const Options& from)
       : options{from},
@@ -375,7 +375,11 @@ void Log::hand_over(char* batch, std::size_t bytes, std::uint64_t lines) {
   }
   const BatchHead head{.dropped_before = sink.unreported.exchange(0)};
   std::memcpy(batch, &head, sizeof head);
-  queue_->logger->log(spdlog::level::info, spdlog::string_view_t{batch, bytes});
+  const spdlog::string_view_t message{batch, bytes};
+  if (options_.writes_at_once && !sink.file.has_reader()) {
+    return sink.sink_it_({{}, {}, {}, spdlog::level::info, message});
+  }
+  queue_->logger->log(spdlog::level::info, message);
 }
 
 // --- LogWriter -----------------------------------------------------------------------------------

@@ -63,6 +63,9 @@ class Log {
     bool hidden_from_others = false;
     /// For servers: the file can't fill its volume (LogLimit), and a deleted file is replaced.
     bool has_size_limit = false;
+    /// For a client, which has one thread that logs and never calls reopen(). That thread writes to
+    /// a file itself and waits for it. A pipe, socket or terminal still gets lines by the queue.
+    bool writes_at_once = false;
   };
 
   /// How many batches may wait, whatever their size.

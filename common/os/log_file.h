@@ -34,6 +34,9 @@ class LogFile {
   /// reason. A line that a full disk cut is taken back.
   std::size_t write(std::string_view lines, const GivesUp& gives_up, const char*& why);
 
+  /// Whether it is a pipe, a socket or a terminal, so that a write can wait for another program.
+  bool has_reader() const { return has_reader_; }
+
   /// When bytes were last written. Any thread.
   Instant last_progress() const { return last_progress_; }
 

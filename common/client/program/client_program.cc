@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <clocale>
+#include <csignal>
 #include <cstring>
 #include <ctime>
 #include <thread>
@@ -25,7 +26,8 @@
 namespace kv::client {
 namespace {
 
-/// People read the log beside the answers, so this writes each line at once.
+/// People read the log beside the answers, and a client may be killed while it waits. So this
+/// writes each line at once.
 class LogEvents final : public EventSink {
  public:
   LogEvents(host::Log& log, std::string program) : writer_(log), program_(std::move(program)) {}
@@ -172,7 +174,9 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   flags.console.name = program.name_prefix + "-" + std::to_string(getpid());
   flags.console.run = draw_run();
   flags.console.logs_method = program.logs_method;
-  flags.console.window_columns = [] { return host::window_columns(STDOUT_FILENO); };
+  if (isatty(STDOUT_FILENO) != 0) {
+    flags.console.window_columns = [] { return host::window_columns(STDOUT_FILENO); };
+  }
   host::Flags parser{program.name, program.purpose};
   program.add_arguments(parser);
   add_client_flags(parser, flags);
@@ -180,12 +184,14 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
     return *exit_code;
   }
   flags.console.demo = !flags.no_demo;
+  std::signal(SIGXFSZ, SIG_IGN);  // a log beyond `ulimit -f` must not end the client
   const host::EndSignals ends;
   const host::Descriptor stop{signalfd(-1, &ends.set(), SFD_CLOEXEC | SFD_NONBLOCK)};
   const BlockedCallBreaker breaker{stop.number()};
   host::Log::Options options{.path = flags.log,
                              .context = program.context + " client=" + flags.console.name,
-                             .for_owner_alone = true};
+                             .for_owner_alone = true,
+                             .writes_at_once = true};
   auto log = host::Log::open(options);
   if (!log && flags.log == program.log) {  // it is only the default log
     host::print_message(program.name, log.error().message + "; this run has no log");
