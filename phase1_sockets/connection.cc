@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/os/process/limits/memory_limit.h"
 
 namespace kv::sockets {
 
@@ -52,6 +53,12 @@ inline void Connection::end_turn(Bytes& out) {
   if (!stream_.send(out)) {
     return close(stream_.failure() == TcpStream::Failure::tls ? "tls" : "reset");
   }
+  if (host::is_memory_guarded() && lacks_memory()) [[unlikely]] {  // extension
+    if (waiting_bytes() >= host::closable_bytes_min) {
+      return close("memory");  // an error would have to wait behind these answers
+    }
+    closer_.on_lack_of_memory();
+  }
   plan_next_turn();
 }
 
@@ -78,6 +85,10 @@ void Connection::plan_next_turn() {
   }
   if (!stream_.has_unsent() && quiet()) {  // we owe the client nothing
     if (closer_.is_flushing()) {
+      if (closer_.take_memory_error()) {
+        late_output() += memory_error(host::why_memory_is_short);
+        return context_.loop->again(*this);
+      }
       publish_output_size();
       return closer_.end_output();
     }
@@ -112,6 +123,12 @@ inline bool Connection::has_work() const {
     return stream_.has_input() && !is_output_full();
   }
   return (state_ == State::paused || (quiet() && !is_listening())) && !is_output_full();
+}
+
+/// A request that is still arriving must also find the memory for its execution.
+bool Connection::lacks_memory() const {
+  return held_bytes() + queued_bytes() + waiting_bytes() >= host::closable_bytes_min &&
+         !host::has_memory_for(is_reading() ? held_bytes() : 0);
 }
 
 inline bool Connection::may_read_ahead() const {

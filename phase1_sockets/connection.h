@@ -76,6 +76,7 @@ class Connection : public ConnectionControl,
   void plan_next_turn();
   void again() final;
   bool has_work() const;
+  bool lacks_memory() const;
   bool may_read_ahead() const;
   bool is_reading() const { return state_ == State::need_input && closer_.is_open(); }
   std::size_t waiting_bytes() const { return stream_.waiting_bytes() + parked_bytes(); }

@@ -39,6 +39,8 @@ class LineConnection final : public Connection, private dialects::LineOwner {
   bool is_idle(State state) const override { return state == State::need_input && quiet(); }
   std::size_t parked_bytes() const override { return conversation_.queue().parked_bytes(); }
   std::size_t held_bytes() const override { return conversation_.held_bytes(); }
+  std::size_t queued_bytes() const override { return conversation_.queued_bytes(); }
+  Bytes memory_error(std::string_view why) const override { return "ERROR " + Bytes{why} + "\n"; }
   bool dialect_undecided() const override { return conversation_.may_be_empty_line(); }
   void decide_dialect() override { conversation_.assume_line_dialect(); }
   void on_output_space(std::size_t bytes) override;

@@ -103,7 +103,7 @@ class StoreParts final : public server::Server::Parts {
                          settings_.server.memory_max.value,
                          settings_.when_full == "evict" ? WhenFull::evict : WhenFull::refuse,
                          settings_.server.history_max.value,
-                         settings_.server.resident_bytes_max};
+                         &log_};
 };
 
 }  // namespace

@@ -86,6 +86,11 @@ bool TcpStream::send_to_socket(Bytes& out) {
 }
 
 void TcpStream::keep_unsent(Bytes& out, std::size_t sent) {
+  constexpr std::size_t kept_bytes_max = 4 * 1024 * 1024;
+  if (out.capacity() > kept_bytes_max && &out != &unsent_) [[unlikely]] {
+    out.swap(unsent_);  // a long answer needs no copy, and the loop does not keep its memory
+    return keep_unsent(unsent_, sent);
+  }
   if (&out != &unsent_) {  // the next connection needs the loop's buffer
     if (sent < out.size()) [[unlikely]] {
       unsent_.assign(out, sent);

@@ -123,6 +123,7 @@ class FrameStream {
   bool stopped() const { return stopped_; }
   const std::optional<Error>& error() const { return error_; }
   bool in_the_middle() const { return !partial_.empty(); }
+  std::size_t held_bytes() const { return partial_.size(); }
   /// Returns the frame that is arriving, with as much of its body as has come, or nothing before
   /// the body begins. Its views are valid until the next feed().
   std::optional<Frame> incomplete() const;

@@ -33,9 +33,9 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   const auto open = [&server = settings.server, hold_locks](host::Log& log, std::uint64_t seed) {
-    const auto backend = std::make_shared<Backend>(
-        ShardedStore::shards_default, seed, server.memory_max.value, WhenFull::refuse,
-        server.history_max.value, server.resident_bytes_max);
+    const auto backend =
+        std::make_shared<Backend>(ShardedStore::shards_default, seed, server.memory_max.value,
+                                  WhenFull::refuse, server.history_max.value, &log);
     if (log.wants(Level::debug)) {
       backend->once->observe_repetitions([&log](const Origin& origin) {
         host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));

@@ -7,6 +7,7 @@
 #include "common/core/transformed.h"
 #include "common/os/guest/forks.h"
 #include "common/os/net/listen.h"
+#include "common/os/process/limits/memory_limit.h"
 #include "common/os/process/thread_name.h"
 #include "common/os/process/version.h"
 #include "common/wire/logfmt.h"
@@ -306,7 +307,9 @@ ServerHealth FrontDoor::health() const {
     health = {.why = "the store does not serve", .offer = ServerHealth::Offer::nothing};
   }
   if (!health.why && (service_.is_local() ? !service_.healthy() : is_store_full())) {
-    health.why = "the store is full (--memory-max)";
+    health.why = host::was_memory_short()
+                     ? "the store is full: " + std::string{host::why_memory_is_short}
+                     : "the store is full (--memory-max)";
   }
   // Open connections continue, so the offer stays. But the certificate may explain missing peers.
   if (const auto why = access_.why_unusable()) {

@@ -108,6 +108,10 @@ class Conversation {
   /// 1 while an answer() is still to come.
   std::size_t unanswered() const { return sent_ > 0 || job_ ? 1 : 0; }
   std::size_t held_bytes() const { return held_.size(); }
+  /// Of the requests that wait for EXEC or for the store.
+  virtual std::size_t queued_bytes() const { return requests_.size(); }
+  /// The error for a client that is closed for a lack of memory.
+  virtual Bytes memory_error(std::string_view why) const = 0;
   std::string_view ending() const { return ending_; }
   /// Whether the client has yet to give the password.
   virtual bool is_stranger() const { return false; }

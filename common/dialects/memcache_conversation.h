@@ -20,6 +20,10 @@ class MemcacheConversation final : public Conversation {
 
   bool is_stranger() const override { return !trusted_; }
 
+  Bytes memory_error(std::string_view why) const override {
+    return "SERVER_ERROR out of memory: " + Bytes{why} + "\r\n";
+  }
+
  private:
   Found look(ByteView bytes, Bytes& out) override;
   std::size_t request_bytes() const override { return reader_.bytes(); }

@@ -29,6 +29,10 @@ class RespConversation final : public Conversation {
   RespConversation(const Server& server, Client client);
   ~RespConversation() override;
 
+  std::size_t queued_bytes() const override {
+    return Conversation::queued_bytes() + watched_bytes_ + (queue_ ? queue_->bytes : 0);
+  }
+  Bytes memory_error(std::string_view why) const override { return "-OOM " + Bytes{why} + "\r\n"; }
   bool is_stranger() const override { return !client_.trusted; }
   bool is_listening() const override { return listener_ != nullptr; }
 

@@ -55,6 +55,8 @@ namespace kv::wire {
   EVENT(skipped_lines, server, local)                                                              \
   EVENT(dropped_lines, server, local)                                                              \
   EVENT(slow_queue, server, local)                                                                 \
+  EVENT(memory_short, server, local)                                                               \
+  EVENT(memory_spare, server, local)                                                               \
   EVENT(time_ahead, server, local)                                                                 \
   EVENT(clock_skew, server, local, .note = "has a wrong clock")                                    \
   /* Connections */                                                                                \

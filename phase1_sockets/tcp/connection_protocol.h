@@ -85,6 +85,10 @@ class ConnectionProtocol {
   virtual std::size_t parked_bytes() const = 0;
   /// Returns the size of the input that is incomplete or not parsed yet.
   virtual std::size_t held_bytes() const = 0;
+  /// Returns the size of the parsed requests that wait for EXEC or for their replies.
+  virtual std::size_t queued_bytes() const = 0;
+  /// Returns the last answer of a client that is closed for a lack of memory.
+  virtual Bytes memory_error(std::string_view why) const = 0;
   /// Says why the protocol ended the conversation, such as `exit`. It is empty if it did not.
   virtual std::string_view close_reason() const { return {}; }
 

@@ -22,6 +22,14 @@ void GracefulClose::on_refused() {
   begin_flushing();
 }
 
+void GracefulClose::on_lack_of_memory() {
+  if (is_open()) {
+    cause_ = Cause::memory;
+    owes_memory_error_ = true;
+    drop_requests();
+  }
+}
+
 void GracefulClose::drain() {
   if (is_closed()) {
     return;
@@ -142,8 +150,8 @@ void GracefulClose::on_closed() {
 }
 
 std::string_view GracefulClose::reason() const {
-  if (cause_ == Cause::refused) {
-    return "refused";
+  if (cause_ == Cause::refused || cause_ == Cause::memory) {
+    return cause_ == Cause::refused ? "refused" : "memory";
   }
   if (cause_ != Cause::other) {
     return cause_ == Cause::idle_timeout ? "deadline_idle" : "deadline_request";

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "phase1_sockets/tcp/connection_protocol.h"
 #include "phase1_sockets/tcp/connection_timeouts.h"
@@ -51,6 +52,10 @@ class GracefulClose {
 
   /// The client gets only the reason why it is refused.
   void on_refused();
+  /// Drops the requests that have not begun. It does nothing unless the connection is open.
+  void on_lack_of_memory();
+  /// Returns true once after on_lack_of_memory(): the client is still to be told.
+  bool take_memory_error() { return std::exchange(owes_memory_error_, false); }
   /// No request follows. It does nothing unless the connection is open.
   void begin_flushing();
   /// Stops executing if drain() has read all the input that it found. It does not close. Call it
@@ -71,7 +76,7 @@ class GracefulClose {
     lingering,  // we have sent our FIN, and drop all input
     closed,     // the connection lives until its last reply comes
   };
-  enum class Cause : std::uint8_t { other, refused, idle_timeout, request_timeout };
+  enum class Cause : std::uint8_t { other, refused, memory, idle_timeout, request_timeout };
 
   void drop_requests();
   void finish() { connection_.close(reason()); }
@@ -83,6 +88,7 @@ class GracefulClose {
   Stage stage_ = Stage::open;
   Cause cause_ = Cause::other;
   bool is_draining_ = false;
+  bool owes_memory_error_ = false;
   bool had_input_ = false;  // the client has sent bytes since the last check_client()
 };
 

@@ -116,7 +116,7 @@ void ReadAheadBudget::check_memory() {
   const std::size_t wanted = goal - used_bytes_ + check_step_bytes;
   const std::size_t found = host::mappable_bytes(wanted + host::spare_memory_bytes);
   const std::size_t affordable = std::min<std::uint64_t>(
-      found - std::min(found, host::spare_memory_bytes), host::unused_cgroup_bytes());
+      found - std::min(found, host::spare_memory_bytes), host::memory_for_buffers() / 2);
   checked_bytes_ = std::max(checked_bytes_, used_bytes_ + affordable);
   if (affordable < wanted) {
     usable_bytes_ = std::min(usable_bytes_, checked_bytes_);

@@ -11,6 +11,7 @@
 
 #include "common/os/clock.h"
 #include "common/os/net/tcp_peer.h"
+#include "common/os/process/limits/memory_limit.h"
 
 namespace kv::rpc {
 
@@ -242,6 +243,9 @@ void ServerConnection::write() {
   if (stage_ != Stage::closed && path_->block(!may_continue())) {
     write_soon();
   }
+  if (host::is_memory_guarded() && !is_replica_ && !feeding_) [[unlikely]] {
+    end_if_memory_lacks();
+  }
 }
 
 /// Defers the write, so that all late answers that the loop has ready share it.
@@ -391,6 +395,17 @@ void ServerConnection::linger(Instant now) {
 }
 
 // --- the end -------------------------------------------------------------------------------------
+
+void ServerConnection::end_if_memory_lacks() {
+  const std::size_t output_bytes = core_.output_bytes() + stream_.held_bytes();
+  if (core_.held_bytes() + core_.bytes_in_flight() + output_bytes < host::closable_bytes_min ||
+      host::has_memory_for(core_.held_bytes())) {
+    return;
+  }
+  const Error error{std::string{host::why_memory_is_short}};
+  core_.refuse_input(Code::unavailable, error.message);
+  output_bytes >= host::closable_bytes_min ? close(error) : finish(error);
+}
 
 void ServerConnection::go_away() {
   if (stage_ == Stage::serving && !std::exchange(going_away_, true)) {

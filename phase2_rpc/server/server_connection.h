@@ -137,6 +137,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   void linger(Instant now);
 
   // The end:
+  void end_if_memory_lacks();
   void finish(const std::optional<Error>& error);
   void end_output();
   void on_socket_error(std::error_code error);

@@ -50,17 +50,22 @@ bool ServerCore::feed(Instant now, ByteView bytes) {
   return !error_;
 }
 
-/// The call gets its answer, so that the caller knows that it was not executed.
 void ServerCore::limit_unauthenticated() {
   const std::optional<Frame> frame = stream_.incomplete();
-  if (!frame || error_ || frame->header.payload_bytes <= unauthenticated_payload_bytes_max) {
-    return;
+  if (frame && !error_ && frame->header.payload_bytes > unauthenticated_payload_bytes_max) {
+    refuse_input(Code::unauthenticated, auth_failure_);
+    error_ = Error{"the client sent a long frame without the password"};
   }
-  if (frame->header.type == FrameType::request && (frame->header.flags & frame_one_way) == 0) {
+}
+
+void ServerCore::refuse_input(Code code, std::string_view why) {
+  const FrameStream dropped = std::exchange(stream_, {});
+  const std::optional<Frame> frame = dropped.incomplete();
+  if (frame && frame->header.type == FrameType::request &&
+      (frame->header.flags & frame_one_way) == 0) {
     ++calls_refused_;
-    append_answer(frame->header.id, Code::unauthenticated, Executed::no, auth_failure_);
+    append_answer(frame->header.id, code, Executed::no, why);
   }
-  error_ = Error{"the client sent a long frame without the password"};
 }
 
 void ServerCore::report_arriving(Instant now) {

@@ -103,6 +103,12 @@ class ServerCore {
   /// frame's limit, the answer is Code::internal.
   void answer(CallId id, Code code, Executed executed, ByteView body);
 
+  /// The size of the input that has not become calls yet.
+  std::size_t held_bytes() const { return stream_.held_bytes(); }
+  /// Drops that input. A call that is arriving gets this answer, so that the caller knows that it
+  /// was not executed. Feed no more afterwards.
+  void refuse_input(Code code, std::string_view why);
+
   /// Accepts no more calls. The client is told, and later requests are refused as not executed.
   void go_away();
   /// Whether every call is answered after go_away(), and all output was taken. A client that does

@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
@@ -14,6 +15,7 @@
 #include <string>
 #include <utility>
 
+#include "common/os/process/limits/memory_limit.h"
 #include "common/store/table/value_memory.h"
 
 /// The environment variable MALLOC_CONF overrides each of these.
@@ -22,6 +24,8 @@ const char* malloc_conf =
     // calls end in the thread's own cache, and behind that each size up to 14 KiB has its own lock.
     // Only whole pages come from one pool.
     "narenas:1,"
+    // Blocks of 8 MiB or more would get a special arena, which keeps their addresses for ever.
+    "oversize_threshold:0,"
     // An idle thread keeps its cache, so that is small.
     "tcache_nslots_small_min:8,tcache_nslots_small_max:64,tcache_nslots_large:2,"
     // Free pages go back to the system within this time.
@@ -77,6 +81,15 @@ bool merge_extents(extent_hooks_t*, void*, std::size_t, void*, std::size_t, bool
   return false;
 }
 
+/// Under `ulimit -v`, a gap of at least this size gives its addresses back. Otherwise a store that
+/// was full once would stay full.
+std::size_t unmapped_bytes_min = SIZE_MAX;
+
+/// Returns true if the addresses stay with jemalloc.
+bool unmap_extent(extent_hooks_t*, void* extent, std::size_t bytes, bool, unsigned) {
+  return bytes < unmapped_bytes_min || ::munmap(extent, bytes) != 0;
+}
+
 /// If vm.overcommit_memory is 2, or hidden as by systemd's ProcSubset=pid, jemalloc decommits free
 /// pages: it puts a new mapping over them. Each gap in the heap then costs two of the process's
 /// 65,530 mappings, and at that limit allocations fail. Without the hooks that change mappings,
@@ -84,12 +97,11 @@ bool merge_extents(extent_hooks_t*, void*, std::size_t, void*, std::size_t, bool
 void keep_mappings_whole() {
   static extent_hooks_t hooks =
       *static_cast<extent_hooks_t*>(exchange_setting<void*>("arena.0.extent_hooks"));
-  hooks.dalloc = nullptr;
+  hooks.dalloc = unmap_extent;
   hooks.decommit = nullptr;
   hooks.commit = commit_pages;
   hooks.merge = merge_extents;
-  // MALLOC_CONF may ask for more arenas. The special arena for blocks of 8 MiB or more keeps its
-  // hooks, because it has few gaps.
+  // MALLOC_CONF may ask for more arenas.
   const auto arenas = exchange_setting<unsigned>("opt.narenas");
   for (unsigned arena = 0; arena < arenas; ++arena) {
     void* ours = &hooks;
@@ -104,6 +116,7 @@ void map_little_ahead() {
   if (rlimit limit{}; ::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
     std::size_t bytes = 8 * 1024 * 1024;
     mallctl("arena.0.retain_grow_limit", nullptr, nullptr, &bytes, sizeof bytes);
+    unmapped_bytes_min = limit.rlim_cur / 65'536;  // each gap costs one of 65,530 mappings
   }
 }
 
@@ -147,6 +160,13 @@ void start_background_thread() {
 /// to jemalloc's free().
 extern "C" void* aligned_alloc(std::size_t alignment, std::size_t bytes) noexcept {
   return ::memalign(alignment, bytes);
+}
+
+void kv::host::release_free_pages() {
+  if (!is_under_valgrind) {
+    static_assert(MALLCTL_ARENAS_ALL == 4096);
+    mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
+  }
 }
 
 void* kv::allocate_value(std::size_t bytes) {

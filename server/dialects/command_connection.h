@@ -33,6 +33,10 @@ class CommandConnection final : public sockets::Connection, private dialects::Ow
   bool is_listening() const override { return conversation_->is_listening(); }
   std::size_t parked_bytes() const override { return 0; }
   std::size_t held_bytes() const override { return conversation_->held_bytes(); }
+  std::size_t queued_bytes() const override { return conversation_->queued_bytes(); }
+  Bytes memory_error(std::string_view why) const override {
+    return conversation_->memory_error(why);
+  }
   void on_output_size(std::size_t bytes) override;
   std::string_view close_reason() const override { return conversation_->ending(); }
 

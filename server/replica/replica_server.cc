@@ -176,12 +176,10 @@ ReplicaParts::ReplicaParts(Server& server, const ReplicaProgram& its_program,
       flags(its_flags),
       guard(flags.server.node, disk, flags.server.data),
       clock(flags.server.node,
-            flags.server.resident_bytes_max == 0 ? flags.server.memory_max.value : 0, notice()),
-      dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {
-  if (const std::uint64_t bytes_max = flags.server.resident_bytes_max; bytes_max != 0) {
-    memory_guard.emplace(flags.server.memory_max.value, bytes_max, host::resident_bytes);
-  }
-}
+            flags.server.is_memory_max_fitted ? 0 : flags.server.memory_max.value, notice()),
+      memory_guard(host::MemoryGuard::for_process(host::MemoryGuard::Of::replica,
+                                                  flags.server.memory_max.value, shared.log())),
+      dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
 /// A leader first hands leadership to another voter. Then the server answers its last clients,
 /// while it is still connected to its peers.
@@ -337,7 +335,7 @@ std::vector<host::ReplicaGauge> ReplicaParts::guarded_gauges() {
     size->always_fresh = true;
     size->read = [this, &limits = *memory_guard, read = size->read](const Replica& own) {
       const double bytes = read(own);
-      if (default_limit_binds) {
+      if (memory_guard_binds) {
         clock.set_memory_max(limits.limit_at(static_cast<std::uint64_t>(bytes)));
       }
       return bytes;
@@ -346,13 +344,31 @@ std::vector<host::ReplicaGauge> ReplicaParts::guarded_gauges() {
   return gauges;
 }
 
+/// The lowest limit binds all members. So a default far below the data would stop all writes, and
+/// this replica ends before it has announced that default. At a start, no port is served yet.
+void ReplicaParts::bind_memory_guard() {
+  const auto size =
+      std::ranges::find(program.gauges, "store_used_bytes", &host::ReplicaGauge::name);
+  const auto used = static_cast<std::uint64_t>(size->read(*protocol));
+  const std::uint64_t limit = flags.server.memory_max.value;
+  // The request that reaches a limit completes, so a small store can exceed it by that much.
+  if (flags.server.is_memory_max_fitted && used > limit + std::max(limit / 4, command_bytes_max)) {
+    return flags.on_disk_failure(fmt::format(
+        "the store has {} MiB, but under this limit of memory the default of --memory-max is {} "
+        "MiB, so the cluster would refuse all writes. Raise the limit of memory, or give "
+        "--memory-max (docs/operations/capacity.md)",
+        used >> 20, limit >> 20));
+  }
+  memory_guard_binds = true;
+  clock.set_memory_max(limit);
+}
+
 void ReplicaParts::on_members(const MemberList& members) {
   clock.set_members(members);
-  // The lowest limit binds all members. So a default waits until an operator has raised the level,
-  // and `ctl upgrade` has checked that the data fits.
-  if (memory_guard && members.feature_level >= fifth_feature_level &&
-      !default_limit_binds.exchange(true)) {
-    clock.set_memory_max(flags.server.memory_max.value);
+  // The guard waits until an operator has raised the level, and `ctl upgrade` has checked that the
+  // data fits.
+  if (memory_guard && !memory_guard_binds && members.feature_level >= fifth_feature_level) {
+    bind_memory_guard();
   }
   if (members.handshake.list.members.size() > 1 && is_restored_alone.exchange(false)) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
@@ -473,15 +489,17 @@ Result<> ReplicaParts::open_replica() {
     });
   }
   host::Disk& volume = flags.disk_max.value > 0 ? static_cast<host::Disk&>(capped_disk) : disk;
-  auto started = host::ReplicaHost::start(
+  std::unique_ptr<Replica> made =
       program.make({.self = server.node,
                     .nodes = founders,
                     .seed = chance.next(),
                     .log_level = server.log_level,
                     .syncs = server.sync != "never",
                     .address = address_of(server, *rpc),
-                    .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
-      volume, *transport, shared.log(), host_options(chance));
+                    .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)});
+  protocol = made.get();
+  auto started = host::ReplicaHost::start(std::move(made), volume, *transport, shared.log(),
+                                          host_options(chance));
   if (!started) {
     Error error = started.error();
     if (storage::is_full(error.code)) {
@@ -614,7 +632,8 @@ FrontDoorOptions ReplicaParts::door_options() {
         {.kind = host::Metric::Kind::gauge,
          .name = "memory_max_default_bytes",
          .help = "The default of --memory-max, which binds from feature level 5; 0: none",
-         .value = static_cast<double>(memory_guard ? flags.server.memory_max.value : 0)});
+         .value = static_cast<double>(
+             flags.server.is_memory_max_fitted ? flags.server.memory_max.value : 0)});
     disk_usage.append_to(metrics);
   };
   options.health = [this] { return health->health(); };

@@ -12,7 +12,6 @@
 
 #include "common/core/random.h"
 #include "common/os/disk/disk.h"
-#include "common/os/process/limits/memory_guard.h"
 #include "common/replica/threads/shared_capped_disk.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/server/access_log.h"
@@ -26,6 +25,7 @@
 #include "server/replica/peers/peer_watch.h"
 #include "server/replica/replica_server.h"
 #include "server/replica/second_cluster.h"
+#include "server/store/memory_guard.h"
 
 namespace kv::server {
 
@@ -50,6 +50,7 @@ struct ReplicaParts final : Server::Parts {
 
   Result<> find_founders();
   Result<> read_restore();
+  void bind_memory_guard();
   void on_members(const MemberList& members);
   std::vector<host::ReplicaGauge> guarded_gauges();
   Result<> accept_peers();
@@ -97,8 +98,10 @@ struct ReplicaParts final : Server::Parts {
   std::atomic<bool> is_restored_alone{false};
   SecondClusterGuard guard;
   ClockWatch clock;
-  std::optional<host::MemoryGuard> memory_guard;  // only for the default of --memory-max
-  std::atomic<bool> default_limit_binds{false};
+  const std::unique_ptr<host::MemoryGuard> memory_guard;  // only under a limit of memory
+  // Only the thread that runs a turn uses these two.
+  const Replica* protocol = nullptr;
+  bool memory_guard_binds = false;
   /// The problem that keeps this replica from writing, which its polls report to the peers.
   std::atomic<PeerTrouble> trouble{PeerTrouble::other};
   DiskUsage disk_usage;

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "common/os/metric.h"
-#include "common/os/process/limits/memory_limit.h"
 #include "server/store/deduplicator.h"
 #include "server/store/evictor.h"
 #include "server/store/store_service.h"
@@ -17,29 +16,29 @@ namespace kv {
 enum class WhenFull : std::uint8_t { refuse, evict };
 
 struct Backend {
-  /// With one shard, only one thread may use it. If `resident_bytes_max` is not 0, a store that
-  /// refuses writes gets a MemoryGuard.
+  /// With one shard, only one thread may use it. Under a limit of memory, a server's store gets a
+  /// MemoryGuard, which writes to `log`.
   Backend(std::size_t shards, std::uint64_t seed, std::uint64_t memory_max,
           WhenFull when_full = WhenFull::refuse,
-          std::uint64_t history_bytes = history_bytes_default,
-          std::uint64_t resident_bytes_max = 0) {
-    if (resident_bytes_max != 0 && when_full == WhenFull::refuse) {
-      guard =
-          std::make_unique<host::MemoryGuard>(memory_max, resident_bytes_max, host::resident_bytes);
+          std::uint64_t history_bytes = history_bytes_default, host::Log* log = nullptr) {
+    if (log != nullptr) {
+      using enum host::MemoryGuard::Of;
+      guard = host::MemoryGuard::for_process(when_full == WhenFull::evict ? cache : store,
+                                             memory_max, *log);
     }
+    host::MemoryGuard* const refuser = when_full == WhenFull::evict ? nullptr : guard.get();
     // A cache has no limit that could refuse a write, but its store must count its size.
     const std::uint64_t limit = when_full == WhenFull::evict ? INT64_MAX : memory_max;
     if (shards == 1) {
       single = std::make_unique<Store>(seed);
-      service = std::make_unique<StoreService>(*single, limit, history_bytes, guard.get());
+      service = std::make_unique<StoreService>(*single, limit, history_bytes, refuser);
     } else {
       sharded = std::make_unique<ShardedStore>(std::min(shards, ShardedStore::shards_max), seed);
-      service = std::make_unique<ShardedStoreService>(*sharded, limit, history_bytes, guard.get());
+      service = std::make_unique<ShardedStoreService>(*sharded, limit, history_bytes, refuser);
     }
     if (when_full == WhenFull::evict) {
-      evictor = std::make_unique<Evictor>(*service, memory_max, [this] {
-        return single ? single->used_bytes() : sharded->used_bytes();
-      });
+      const auto used = [this] { return single ? single->used_bytes() : sharded->used_bytes(); };
+      evictor = std::make_unique<Evictor>(*service, memory_max, used, guard.get());
     }
     once = std::make_unique<Deduplicator>(evictor ? *evictor : *service,
                                           Deduplicator::Options{.seed = ~seed});

@@ -88,6 +88,13 @@ std::vector<ByteView> oldest_keys(ByteView sample, const KeyAges& ages, std::siz
 
 }  // namespace
 
+void Evictor::begin() {
+  inner_.begin();
+  if (guard_ != nullptr) {
+    guard_->limit_at(used_bytes_());  // so the log shows the end of a shortage without a write
+  }
+}
+
 void Evictor::submit(const Command& command, Done done) {
   ReplyView reply;
   try_now(command, reply);
@@ -176,7 +183,9 @@ void Evictor::touch(const Command& command) {
 
 /// An eighth stays free for the gaps that evictions leave in the store's memory.
 bool Evictor::has_memory_for(std::uint64_t bytes) const {
-  return used_bytes_() + bytes < bytes_max_ - bytes_max_ / 8;
+  const std::uint64_t used = used_bytes_();
+  return used + bytes < bytes_max_ - bytes_max_ / 8 &&
+         (guard_ == nullptr || guard_->limit_at(used) == bytes_max_);
 }
 
 /// Erases the oldest third of the next page of the store, or fewer if items are long. False if the

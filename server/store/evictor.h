@@ -10,15 +10,19 @@
 #include "common/core/mutex.h"
 #include "common/kv/service.h"
 #include "server/store/key_ages.h"
+#include "server/store/memory_guard.h"
 
 namespace kv {
 
 /// It may be used from as many threads at once as the inner service.
 class Evictor final : public Service {
  public:
-  /// `inner` must be local, and must outlive this object. `used_bytes` returns its size.
-  Evictor(Service& inner, std::uint64_t bytes_max, std::function<std::uint64_t()> used_bytes)
+  /// `inner` must be local, and must outlive this object. `used_bytes` returns its size. With a
+  /// `guard`, it also evicts while memory is short.
+  Evictor(Service& inner, std::uint64_t bytes_max, std::function<std::uint64_t()> used_bytes,
+          host::MemoryGuard* guard = nullptr)
       : inner_(inner),
+        guard_(guard),
         bytes_max_(bytes_max),
         used_bytes_(std::move(used_bytes)),
         ages_(bytes_max) {}
@@ -26,7 +30,7 @@ class Evictor final : public Service {
   void submit(const Command& command, Done done) override;
   bool try_now(const Command& command, ReplyView& reply) override;
   Alone run_alone(const Work& work) override;
-  void begin() override { inner_.begin(); }
+  void begin() override;
   ChangeFeed* feed() override { return inner_.feed(); }
   bool is_local() const override { return true; }
   bool healthy() const override { return true; }
@@ -41,6 +45,7 @@ class Evictor final : public Service {
   bool evict_some() QUINTET_REQUIRES(evicting_);
 
   Service& inner_;
+  host::MemoryGuard* const guard_;
   const std::uint64_t bytes_max_;
   const std::function<std::uint64_t()> used_bytes_;
   KeyAges ages_;

@@ -8,11 +8,11 @@
 
 #include "common/kv/service.h"
 #include "common/os/clock.h"
-#include "common/os/process/limits/memory_guard.h"
 #include "common/store/changes/change_feed.h"
 #include "common/store/sharded_store.h"
 #include "common/store/store.h"
 #include "server/store/local_time.h"
+#include "server/store/memory_guard.h"
 
 namespace kv {
 

@@ -9,6 +9,7 @@
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
 #include "common/os/disk/disk.h"
+#include "common/os/process/limits/memory_limit.h"
 #include "common/os/sockets/address.h"
 #include "common/wire/logfmt.h"
 #include "server/replica/operator/founding.h"
@@ -174,7 +175,9 @@ Result<> Cluster::launch(NodeId node) {
       .program = plan().program,
       .arguments = arguments_of(plan(), node, company_of(node),
                                 [this](NodeId from, NodeId to) { return peer_port(from, to); }),
-      .error_file = error_file(plan(), node)};
+      .error_file = error_file(plan(), node),
+      .environment = {std::string{host::cgroup_sharers_variable} + "=" +
+                      std::to_string(plan().replicas)}};
   return seat_of(node).process->start(launch);
 }
 

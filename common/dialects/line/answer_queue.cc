@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/command_bytes.h"
 
 namespace kv::dialects {
 
@@ -58,6 +59,8 @@ void AnswerQueue::add_request(std::uint64_t number, const Command& command, Inst
     waiting.command.value = command.value;
   }
   waiting.at = now;
+  waiting.asked_bytes = waiting.may_be_deferred ? 0 : static_cast<std::uint32_t>(bytes_of(command));
+  asked_bytes_ += waiting.asked_bytes;
   has_writes_in_flight_ =
       command.verb == Verb::ping ? has_writes_in_flight_ : changes_something(command.verb);
   ++unanswered_;
@@ -85,6 +88,7 @@ void AnswerQueue::complete(std::uint64_t number, std::size_t value_bytes, Bytes&
   Waiting& waiting = waiting_[index_of(number)];
   waiting.state = Waiting::State::answered;
   --unanswered_;
+  asked_bytes_ -= waiting.asked_bytes;
   if (waiting.may_be_deferred) {
     adapt_read_limit(value_bytes);
   }
@@ -137,7 +141,8 @@ void AnswerQueue::adapt_read_limit(std::size_t answer_bytes) {
       std::max(answer_bytes, longest_answer_bytes_ - longest_answer_bytes_ / decay);
   const std::size_t fitting =
       answer_bytes_wanted_ / std::max<std::size_t>(longest_answer_bytes_, 1);
-  reads_max_ = std::min(reads_max_ + 1, std::clamp(fitting, in_flight_min, in_flight_max));
+  reads_max_ = static_cast<std::uint16_t>(
+      std::min(reads_max_ + 1UZ, std::clamp(fitting, in_flight_min, in_flight_max)));
 }
 
 void AnswerQueue::defer(std::uint64_t number) {

@@ -46,6 +46,8 @@ class AnswerQueue {
   bool empty() const { return waiting_.empty(); }
   /// Counts the submitted requests that still need their reply.
   std::size_t unanswered() const { return unanswered_; }
+  /// Returns the size of the writes among them.
+  std::size_t asked_bytes() const { return asked_bytes_; }
   /// Returns the size of the answers that wait for earlier ones.
   std::size_t parked_bytes() const { return parked_bytes_; }
 
@@ -110,6 +112,7 @@ class AnswerQueue {
     Command command;  // origin and verb; for a get the key; in the legacy dialect key and value too
     Instant at{};
     Bytes answer;  // the formatted answer, while it waits for earlier ones
+    std::uint32_t asked_bytes = 0;
     State state = State::asked;
     bool may_be_deferred = false;  // a get that was not answered at once
   };
@@ -128,11 +131,12 @@ class AnswerQueue {
   std::uint64_t next_number_ = 1;
   std::size_t parked_bytes_ = 0;          // the size of all answers in waiting_
   std::size_t longest_answer_bytes_ = 0;  // the longest recent answer to a get
-  std::size_t reads_max_ = in_flight_first;
   const std::size_t answer_bytes_wanted_;
   /// Only for Order::none: maps a key's hash to the number of the last write that named it.
   std::unique_ptr<std::unordered_map<std::uint64_t, std::uint64_t>> last_writes_;
+  std::uint32_t asked_bytes_ = 0;  // of the unanswered writes
   std::uint16_t unanswered_ = 0;
+  std::uint16_t reads_max_ = in_flight_first;
   std::uint16_t deferred_ = 0;         // this many entries of waiting_ must be submitted again
   bool has_writes_in_flight_ = false;  // the unanswered requests are changes, not reads
   Service::Order order_ = Service::Order::kept;

@@ -69,6 +69,8 @@ class LineConversation {
   Ending ending() const { return ending_; }
   /// Returns the size of the input that is incomplete or not parsed yet.
   std::size_t held_bytes() const { return input_.unread().size(); }
+  /// Returns the size of the requests that wait for EXEC or for their replies.
+  std::size_t queued_bytes() const { return queue_.asked_bytes() + (batch_ ? batch_->bytes() : 0); }
 
   // --- extensions ---
 

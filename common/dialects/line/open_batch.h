@@ -19,6 +19,7 @@ class OpenBatch {
   Result<> add(wire::LineRequest& request);
   /// Makes EXEC fail. Call it when the client has sent a line that can't be part of a batch.
   void mark_failed();
+  std::size_t bytes() const { return bytes_; }
 
   /// Handles EXEC: it moves the batch into `command`, and keeps its origin. Fails after
   /// mark_failed().

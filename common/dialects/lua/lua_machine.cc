@@ -39,7 +39,12 @@ void* allocate(void* its_context, void* old, std::size_t old_bytes, std::size_t 
     std::free(old);
     return nullptr;
   }
-  const bool fits = bytes <= old_bytes || context.bytes + (bytes - old_bytes) <= context.bytes_max;
+  const std::size_t all_bytes = context.bytes + (bytes - old_bytes);
+  // A script that is refused already still needs a little memory to end.
+  const bool fits =
+      bytes <= old_bytes || (all_bytes <= context.bytes_max &&
+                             (context.call == nullptr || context.budget().is_refused() ||
+                              context.budget().fits_memory(all_bytes)));
   void* const fresh = fits ? std::realloc(old, bytes) : nullptr;
   if (fresh != nullptr) {
     context.bytes += bytes - old_bytes;

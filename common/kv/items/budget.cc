@@ -21,7 +21,19 @@ Budget Budget::of_front_door() {
   Budget budget{newest_feature_level};
   budget.work_max_ = front_door_work_max;
   budget.pattern_work_left_ = front_door_work_max;
+  budget.depend_on_memory(/*writes=*/false);  // the replicas get only its commit
   return budget;
+}
+
+bool Budget::fits_memory(std::size_t bytes) {
+  if (const std::size_t all = read_bytes_ + held_bytes_ + bytes; all >= measure_at_bytes_)
+      [[unlikely]] {
+    measure_at_bytes_ = all + measure_step_bytes;
+    if (!memory.has_space_for(all)) {
+      return refuse("the server lacks the memory for so long a request: ask for less at once");
+    }
+  }
+  return !is_refused();
 }
 
 bool Budget::refuse_work() {
@@ -49,19 +61,19 @@ bool Budget::read(std::size_t bytes) {
   read_bytes_ += bytes;
   return read_bytes_ > read_bytes_max
              ? refuse("one request reads at most 16 MiB: ask for less at once")
-             : !is_refused();
+             : fits_memory(0);
 }
 
 bool Budget::hold(std::size_t bytes, std::size_t old_bytes) {
   held_bytes_ = held_bytes_ - old_bytes + bytes;
   return held_bytes_ > held_bytes_max
              ? refuse("one request holds at most 32 MiB of keys and new values: do less at once")
-             : !is_refused();
+             : fits_memory(0);
 }
 
 bool Budget::answer(std::size_t bytes) {
   return bytes > answer_bytes_max ? refuse("an answer has at most 32 MiB: ask for less at once")
-                                  : !is_refused();
+                                  : fits_memory(bytes);
 }
 
 bool Budget::refuse(const char* why) {

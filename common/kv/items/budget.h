@@ -39,12 +39,27 @@ class Budget {
   /// Of such a run outside its commands, which is mostly Lua's own work: about 1 s.
   static constexpr std::size_t front_door_work_max = 6 * work_max;
 
+  /// A server under a limit of memory sets this at its start. See depend_on_memory().
+  struct Memory {
+    bool (*has_space_for)(std::size_t bytes);
+    bool is_replica;
+  };
+  static inline Memory memory{};
+
   /// For a store that executes an entry of the first level.
   Budget() = default;
   /// For a store that executes an entry of this level.
   explicit Budget(FeatureLevel level) : level_(level), work_max_(total_work_max()) {}
   /// For one run of a job. It counts as the newest level does.
   static Budget of_front_door();
+
+  /// Lets a lack of memory refuse a long request. A write that other replicas execute too must have
+  /// the same result everywhere, so it ignores this call.
+  void depend_on_memory(bool writes) {
+    if (memory.has_space_for != nullptr && !(writes && memory.is_replica)) {
+      measure_at_bytes_ = measure_step_bytes;
+    }
+  }
 
   /// Calls `run`. Its work does not count against front_door_work_max.
   void run_command(auto run) {
@@ -76,6 +91,8 @@ class Budget {
   bool hold(std::size_t bytes, std::size_t old_bytes = 0);
   /// The answer has grown to `bytes`.
   bool answer(std::size_t bytes);
+  /// The request also holds `bytes` that it has not counted. Only a lack of memory refuses this.
+  bool fits_memory(std::size_t bytes);
   /// The first reason stays. `why` is a literal.
   bool refuse(const char* why);
   bool refuse(FailureReason reason);
@@ -93,6 +110,8 @@ class Budget {
   bool counts_all_work() const { return level_ > first_feature_level; }
 
  private:
+  static constexpr std::size_t measure_step_bytes = 512 * 1024;
+
   std::uint64_t total_work_max() const {
     return level_ >= third_feature_level ? level_3_work_max : work_max;
   }
@@ -107,6 +126,7 @@ class Budget {
   std::int64_t pattern_work_left_ = work_max;
   std::size_t read_bytes_ = 0;
   std::size_t held_bytes_ = 0;
+  std::size_t measure_at_bytes_ = SIZE_MAX;
   const char* refusal_ = nullptr;
 };
 

@@ -55,35 +55,6 @@ std::size_t threads_to_come(Phase phase, const ServerFlags& flags) {
   return expected_threads(phase, flags) + (phase == Phase::rpc ? 3 : 2);
 }
 
-std::uint64_t without(std::uint64_t memory, std::uint64_t bytes) {
-  return memory - std::min(memory, bytes);
-}
-
-/// The part of a cgroup's `pages` that the store may take. The allocator rounds most values up by
-/// less than a quarter, and a MemoryGuard catches the rest. A replica also holds its latest log
-/// entries, and reads its journal at a start. Both grow with a small store, up to their limits.
-std::uint64_t pages_for_store(Phase phase, std::uint64_t pages) {
-  if (phase == Phase::two_phase) {
-    pages = std::max(without(pages, 48 * mib), without(pages, 14 * mib) / 100 * 62);
-  } else if (phase > Phase::two_phase) {
-    pages = std::max(without(pages, 72 * mib), without(pages, 14 * mib) / 100 * 44);
-  }
-  return pages / 100 * 80;
-}
-
-/// The store gets less of an address space, since the guard sees only the pages in use. A replica's
-/// log, snapshots and recovery take many more addresses than pages. And all values of a small store
-/// can change during one snapshot, which keeps the old ones.
-std::uint64_t addresses_for_store(Phase phase, std::uint64_t addresses) {
-  if (phase <= Phase::rpc) {
-    return without(addresses, spare_memory_bytes) / 100 * 76;
-  }
-  const std::uint64_t if_all_changes = phase == Phase::two_phase
-                                           ? without(addresses, 120 * mib) / 2
-                                           : without(addresses, 168 * mib) / 100 * 45;
-  return std::max({addresses / 13, if_all_changes, without(addresses, 280 * mib) / 100 * 76});
-}
-
 /// Under `ulimit -v`, unused stack takes the addresses that a full server needs. A limit that is
 /// too low even for a start with the usual stacks is left to fail there, and not under load.
 void shrink_stacks(std::size_t threads) {
@@ -99,20 +70,11 @@ void shrink_stacks(std::size_t threads) {
   }
 }
 
-void set_default_memory_max(Phase phase, ServerFlags& target) {
-  constexpr std::uint64_t program_bytes = 14 * mib;
-  const std::uint64_t cgroup = cgroup_memory_bytes();
-  const std::uint64_t addresses = unused_address_bytes(threads_to_come(phase, target));
-  if (cgroup == no_memory_limit && addresses == no_memory_limit) {
-    return;
-  }
-  const std::uint64_t pages = without(cgroup, program_bytes);
-  const std::uint64_t bytes =
-      std::min(pages_for_store(phase, pages), addresses_for_store(phase, addresses));
-  constexpr std::uint64_t unit = 64 * 1024;
-  target.memory_max.value = std::max(bytes / unit * unit, 2 * mib);
-  const std::uint64_t for_pages = without(addresses, phase <= Phase::rpc ? 0 : 52 * mib);
-  target.resident_bytes_max = std::max(std::min(pages / 8 * 7, for_pages / 4 * 3), mib);
+/// The allocator rounds most values up by less than a quarter. A replica also holds its latest log
+/// entries, and a second store while it receives a snapshot. With a third, that can fill the limit.
+std::uint64_t default_memory_max(Phase phase, std::uint64_t spare_bytes) {
+  const std::uint64_t bytes = phase <= Phase::rpc ? spare_bytes / 5 * 4 : spare_bytes / 10 * 3;
+  return std::max(bytes / mib, std::uint64_t{2}) * mib;
 }
 
 void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
@@ -252,7 +214,7 @@ void add_limit_flags(Flags& flags, Phase phase, ServerFlags& target) {
   flags.topic("Limits and timeouts");
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit; under "
-            "a limit of memory, the default is up to four fifths of that limit");
+            "a limit of memory, the default is 4/5 of the spare memory, and 3/10 in a replica");
   flags.add("--history-max", target.history_max,
             "of the latest changes, for watchers and subscribers that are behind");
   flags.add("--read-ahead-max", target.read_ahead_max,
@@ -409,8 +371,13 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
 void fit_memory_max(Flags& flags, Phase phase, ServerFlags& target) {
   flags.finally([&flags, phase, &target] {
     shrink_stacks(threads_to_come(phase, target));
-    if (!flags.was_given("--memory-max")) {
-      set_default_memory_max(phase, target);
+    const std::uint64_t spare = spare_memory(threads_to_come(phase, target));
+    if (spare != no_memory_limit && !flags.was_given("--memory-max")) {
+      target.memory_max.value = default_memory_max(phase, spare);
+      target.is_memory_max_fitted = true;
+    }
+    if (spare != no_memory_limit && target.memory_max.value != 0) {
+      guard_memory();
     }
     return Result<>{};
   });

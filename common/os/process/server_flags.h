@@ -27,10 +27,9 @@ struct ServerFlags {
   std::string password_file;  // of their clients; empty: nobody need give one
   Security security;
   TlsPorts tls_ports;
-  ByteCount memory_max;  // of the store; 0: no limit
-  /// For a MemoryGuard. It is 0 unless `memory_max` is the default that fit_memory_max() has set.
-  std::uint64_t resident_bytes_max = 0;
-  std::string log;  // "-" is standard error
+  ByteCount memory_max;               // of the store; 0: no limit
+  bool is_memory_max_fitted = false;  // `memory_max` is the default that fit_memory_max() has set
+  std::string log;                    // "-" is standard error
   Level log_level = Level::info;
   std::optional<std::uint64_t> seed;  // nothing: draw one and log it
 
@@ -69,8 +68,9 @@ struct ServerFlags {
 void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                       const std::vector<std::string>& roles = {});
 
-/// Lets the default of --memory-max follow the process's limit of memory. Call it after
-/// add_server_flags(), in a program whose memory is for its store: not in a gateway or a library.
+/// Under a limit of memory, fits the default of --memory-max, and calls guard_memory() unless that
+/// flag is 0. Call it after add_server_flags(), in a program whose memory is for its store: not in
+/// a gateway or a library.
 void fit_memory_max(Flags& flags, Phase phase, ServerFlags& target);
 
 /// The files that these flags name. A replica adds its secret.

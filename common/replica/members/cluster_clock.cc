@@ -43,7 +43,8 @@ void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
   } else {
     clock.kept.reset();
   }
-  clock.memory_max = report.memory_max;
+  clock.is_short = report.memory_max == ClockReport::limit_in_shortage;
+  clock.memory_max = clock.is_short ? clock.memory_max : report.memory_max;
 }
 
 ClockReport ClusterClock::report(NodeId self, ClockReport own, Instant now) {
@@ -178,7 +179,9 @@ Stamp ClusterClock::stamp(Instant now, FeatureLevel level) const {
   for (const NodeId member : members_) {
     const auto found = clocks_.find(member);
     const std::uint64_t limit = found == clocks_.end() ? 0 : found->second.memory_max;
-    if (limit != 0 && (stamp.memory_max == 0 || limit < stamp.memory_max)) {
+    if (const Clock* const fresh = fresh_clock(member, now); fresh != nullptr && fresh->is_short) {
+      stamp.memory_max = ClockReport::limit_in_shortage;
+    } else if (limit != 0 && (stamp.memory_max == 0 || limit < stamp.memory_max)) {
       stamp.memory_max = limit;
     }
   }

@@ -26,6 +26,10 @@
 namespace kv {
 
 struct ClockReport {
+  /// A replica without spare memory reports this `memory_max`. It binds only while it is fresh, so
+  /// a replica that has died in a shortage stops no writes.
+  static constexpr std::uint64_t limit_in_shortage = 1;
+
   Duration utc{};  // the time since 1970; 0 means that there is no report
   std::uint64_t memory_max = 0;
   Duration kept{};  // the kept time at that moment; 0: the sender has none yet
@@ -85,7 +89,8 @@ class ClusterClock {
     std::optional<Reading> kept;  // from slowed()
     Duration kept_ahead{};        // within the last report, so no delay changes it
     Instant heard_at{};
-    std::uint64_t memory_max = 0;
+    std::uint64_t memory_max = 0;  // the last one outside a shortage
+    bool is_short = false;
 
     bool is_fresh(Instant now) const { return now - heard_at <= fresh_for; }
   };

@@ -54,9 +54,9 @@ struct ReplicaGauge {
 /// Call start() and stop() from one thread. Any thread may call the other functions.
 ///
 /// A `done` callback may be empty. If it throws during a turn, the exception's text goes to
-/// standard error. If a function in the Options throws, the host calls `fatal`. The Replica must
-/// not throw. A callback must not destroy the host; note that exit() destroys a global host.
-/// Durations are limited to the range from 0 to 100 years.
+/// standard error. If a function in the Options throws, or the Replica does, the host calls
+/// `fatal`, and stops. A callback must not destroy the host; note that exit() destroys a global
+/// host. Durations are limited to the range from 0 to 100 years.
 ///
 /// In a forked child, requests end as `bad_request`, healthy() is false, and the log drops all
 /// lines. The child may stop and destroy the host and the log. It must not call the other getters.

@@ -167,9 +167,31 @@ void ReplicaHost::TurnRunner::run_borrowed_turns() {
   }
 }
 
+/// An exception leaves the Replica half changed, so it runs no further turn, and the host fails. A
+/// borrowed thread must never see the exception: it would go on, and the loop would stay taken.
+void ReplicaHost::TurnRunner::turn(MainLoop::Pace pace) noexcept {
+  try {
+    if (!is_broken_) [[likely]] {
+      return run_turn(pace);
+    }
+  } catch (const std::bad_alloc&) {
+    fail("not enough memory; raise the limit (ulimit -v)");
+  } catch (...) {
+    fail("the main loop has failed, because " + why_callback_failed());
+  }
+  is_broken_ = true;
+  const Reply stopped{.status = Status::unavailable, .why = "the replica has stopped"};
+  for (const WaitingRequest& request : std::exchange(input_.requests, {})) {
+    call(request.done, stopped);  // the loop has moved the callbacks that it has taken
+    for (const Requester& requester : request.requesters) {
+      call(requester.done, stopped);
+    }
+  }
+}
+
 /// Wraps MainLoop::turn() with the parts that only a real server has: request IDs, the transport
 /// and metrics.
-void ReplicaHost::TurnRunner::turn(MainLoop::Pace pace) {
+void ReplicaHost::TurnRunner::run_turn(MainLoop::Pace pace) {
   const Instant began = run_now();
   const WorkMeter::Turn metered{busy_monitor_.meter(), began};
   // Only the host's own thread (Pace::any) may stop a role. Any other thread that runs a turn might
@@ -209,7 +231,9 @@ bool ReplicaHost::TurnRunner::is_done() const {
   const auto only_probes_wait = [this] {
     return loop_->requests_open() <= probes_open_ && loop_->batches_withheld() == 0;
   };
-  return loop_->drained() || (loop_->stopping() && (has_failed_ || only_probes_wait()));
+  return is_broken_
+             ? input_.stopping
+             : loop_->drained() || (loop_->stopping() && (has_failed_ || only_probes_wait()));
 }
 
 // --- the LoopEnvironment interface ---------------------------------------------------------------

@@ -117,7 +117,8 @@ class ReplicaHost::TurnRunner final : public ReplicaHost, private LoopEnvironmen
   void on_messages(std::vector<PeerMessage>& messages);
   void on_progress();
   void run_borrowed_turns();
-  void turn(MainLoop::Pace pace);
+  void turn(MainLoop::Pace pace) noexcept;
+  void run_turn(MainLoop::Pace pace);
   void flush_sends();
   Instant due() const;
   bool is_done() const;
@@ -154,6 +155,7 @@ class ReplicaHost::TurnRunner final : public ReplicaHost, private LoopEnvironmen
   std::uint64_t next_msg_ = 0;
   Instant borrows_from_{};
   Instant refresh_due_{};
+  bool is_broken_ = false;  // an exception has left a turn
 };
 
 }  // namespace kv::host

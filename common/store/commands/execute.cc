@@ -351,6 +351,7 @@ std::uint64_t Executor::run_requests(const Program& program, Verb verb,
       continue;
     }
     Budget budget{items.basis().feature_level};
+    budget.depend_on_memory(/*writes=*/verb != Verb::view);
     items.begin(budget, request_.database, request_.seed);
     answer_.clear();
     commands::run_request(request_, items, words_, answer_);
@@ -436,6 +437,7 @@ Plan Executor::execute(const Command& command, const Basis& basis, const Shortcu
 Changes Executor::execute_request(const Request& request, const Basis& basis,
                                   const CommitRequest& commit, Bytes& answers) {
   Budget budget{basis.feature_level};
+  budget.depend_on_memory(/*writes=*/true);
   workspace_.restart(basis, wants_notices_);
   workspace_.begin(budget, request.database, request.seed);
   answer_.clear();

@@ -545,6 +545,7 @@ void Subtable::drop_entry(const Entry& entry) {
     return;
   }
   --values_outside_;
+  ++values_dropped_;
   unshare(outside);
 }
 
@@ -558,7 +559,10 @@ void Subtable::unshare(Outside* outside) {
 void Subtable::compact_if_sparse() {
   const std::size_t used = chunks_bytes_ - (chunk_bytes - last_chunk_used_);
   const std::size_t dead = used - live_bytes_;
-  if (dead > chunk_bytes && dead * 4 > used) {
+  // A full store still takes shorter values. Their gaps must not take the last memory.
+  const bool is_tight = values_lack_memory != nullptr && values_lack_memory();
+  if ((dead > chunk_bytes && dead * (is_tight ? 32 : 4) > used) ||
+      (is_tight && values_dropped_ > values_outside_ / 32)) {
     compact();
   }
 }
@@ -575,6 +579,26 @@ void Subtable::compact() {
   std::swap(values_outside_, fresh.values_outside_);
   std::swap(live_bytes_, fresh.live_bytes_);
   std::swap(chunks_bytes_, fresh.chunks_bytes_);
+  fresh.release();
+  values_dropped_ = 0;
+  if (values_lack_memory != nullptr && values_outside_ > 0) {
+    move_values();
+  }
+}
+
+/// Values of up to 14 KiB share their pages, so a few that remain would keep all pages in use. The
+/// allocator puts a copy into a gap of its oldest pages, and the other pages become free.
+void Subtable::move_values() {
+  constexpr std::size_t shared_bytes_max = 14 * 1024;
+  for (Slot slot = occupied_from(0); slot != nowhere; slot = occupied_from(slot + 1)) {
+    const Entry entry = entry_at(slot);
+    Outside* const old = entry.outside();
+    if (old != nullptr && old->sharers == 1 && old->memory_bytes() <= shared_bytes_max) {
+      void* const copy = std::memcpy(allocate_value(old->memory_bytes()), old, old->memory_bytes());
+      std::memcpy(entry.code() + 1, &copy, sizeof copy);
+      free_value(old);
+    }
+  }
 }
 
 void Subtable::release() {

@@ -143,6 +143,7 @@ class Subtable {
   void unshare(Outside* outside);
   void compact_if_sparse();
   void compact();
+  void move_values();
   void release();
   void count_memory(std::ptrdiff_t bytes);
 
@@ -153,6 +154,7 @@ class Subtable {
   std::uint32_t erased_slots_ = 0;
   std::uint32_t last_chunk_used_ = 0;
   std::uint32_t values_outside_ = 0;
+  std::uint32_t values_dropped_ = 0;  // outside values, since the last compact()
   std::uint32_t depth_;
   std::size_t live_bytes_ = 0;
   std::size_t chunks_bytes_ = 0;  // of all chunks

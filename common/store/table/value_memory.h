@@ -11,4 +11,8 @@ namespace kv {
 void* allocate_value(std::size_t bytes);
 void free_value(void* memory);
 
+/// A server under a limit of memory sets this at its start. A subtable then also moves its values
+/// together when it compacts, and it compacts earlier while this function returns true.
+inline bool (*values_lack_memory)() = nullptr;
+
 }  // namespace kv

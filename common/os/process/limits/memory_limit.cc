@@ -1,12 +1,17 @@
 #include "common/os/process/limits/memory_limit.h"
 
+#include <fcntl.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
+#include <cstdlib>
 #include <fstream>
+#include <functional>
 #include <string>
 
 #include "common/os/process/limits/cgroups.h"
@@ -14,20 +19,28 @@
 namespace kv::host {
 namespace {
 
-struct Sizes {
+bool is_guarded = false;
+std::atomic<bool> was_short{false};
+
+struct Use {
   std::uint64_t mapped = 0;
-  std::uint64_t resident = 0;
-  std::uint64_t of_files = 0;  // among the resident bytes
+  std::uint64_t resident = 0;  // without the pages of files, which the kernel can drop
 };
 
-/// All are 0 if the file can't be read.
-Sizes own_sizes() {
-  Sizes pages;
-  if (!(std::ifstream{"/proc/self/statm"} >> pages.mapped >> pages.resident >> pages.of_files)) {
+/// Both are 0 if the file can't be read. It stays open, because clients may take all descriptors.
+Use own_use() {
+  static const int file = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  char text[128] = {};
+  char* next = text;
+  const auto bytes = [&next] {
+    return std::strtoull(next, &next, 10) * static_cast<std::uint64_t>(::getpagesize());
+  };
+  if (::pread(file, text, sizeof text - 1, 0) <= 0) {
     return {};
   }
-  const auto bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  return {pages.mapped * bytes, pages.resident * bytes, pages.of_files * bytes};
+  const std::uint64_t mapped = bytes();
+  const std::uint64_t resident = bytes();
+  return {mapped, resident - bytes()};
 }
 
 std::uint64_t address_limit() {
@@ -37,15 +50,49 @@ std::uint64_t address_limit() {
   return has_one ? addresses.rlim_cur : no_memory_limit;
 }
 
+std::uint64_t share_of_cgroup() {
+  static const std::uint64_t share = [] {
+    const std::uint64_t limit = cgroup_memory_bytes();
+    const char* const sharers = std::getenv(cgroup_sharers_variable);
+    return limit == no_memory_limit || sharers == nullptr
+               ? limit
+               : limit / std::max(std::strtoull(sharers, nullptr, 10), 1ULL);
+  }();
+  return share;
+}
+
+/// Returns what the tighter limit leaves beside `kept_of(its reserve)`. Free pages of the allocator
+/// count as used, so it releases them before it finds nothing.
+std::uint64_t memory_beside(const auto& kept_of, std::uint64_t stack_bytes = 0) {
+  static const std::uint64_t addresses = address_limit();
+  if (addresses == no_memory_limit && share_of_cgroup() == no_memory_limit) {
+    return no_memory_limit;
+  }
+  const auto left = [&kept_of](std::uint64_t limit, std::uint64_t used) {
+    constexpr std::uint64_t usual_bytes = 64 * 1024 * 1024;
+    return limit - std::min(limit, used + kept_of(std::clamp(usual_bytes, limit / 16, limit / 4)));
+  };
+  const auto measure = [&] {
+    const Use use = own_use();
+    return std::min(left(share_of_cgroup(), use.resident),
+                    left(addresses, use.mapped + stack_bytes));
+  };
+  if (const std::uint64_t bytes = measure(); bytes > 0 || !is_guarded) {
+    return bytes;
+  }
+  release_free_pages();
+  return measure();
+}
+
 }  // namespace
 
 std::uint64_t usable_memory_bytes(std::size_t threads) {
   const std::uint64_t addresses = address_limit();
   if (addresses == no_memory_limit) {
-    return cgroup_memory_bytes();
+    return share_of_cgroup();
   }
   const auto stacks = std::min<std::uint64_t>(threads * thread_stack_bytes(), addresses);
-  return std::min(cgroup_memory_bytes(), addresses - stacks);
+  return std::min(share_of_cgroup(), addresses - stacks);
 }
 
 std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root) {
@@ -69,24 +116,48 @@ std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root) {
   return lowest < huge_bytes ? lowest : no_memory_limit;
 }
 
-std::uint64_t unused_cgroup_bytes() {
-  static const std::uint64_t limit = cgroup_memory_bytes();
-  if (limit == no_memory_limit) {
-    return no_memory_limit;
-  }
-  const std::uint64_t usable = limit - limit / 16;
-  return usable - std::min(usable, resident_bytes());
+std::uint64_t spare_memory(std::size_t threads_to_come) {
+  const std::uint64_t stacks = threads_to_come == 0 ? 0 : threads_to_come * thread_stack_bytes();
+  const std::uint64_t bytes = memory_beside(std::identity{}, stacks);
+  was_short = is_guarded && bytes == 0;
+  return bytes;
+}
+
+std::uint64_t memory_for_buffers() {
+  return memory_beside([](std::uint64_t reserve) { return reserve / 2; });
+}
+
+void guard_memory() {
+  is_guarded = true;
+}
+
+bool is_memory_guarded() {
+  return is_guarded;
+}
+
+bool was_memory_short() {
+  return was_short;
+}
+
+/// A request is copied several times on its way, and a buffer that grows takes twice its size.
+bool has_memory_for(std::size_t bytes) {
+  const std::uint64_t needed = 8 * std::uint64_t{bytes};
+  const auto kept_of = [needed](std::uint64_t reserve) {
+    return std::max(needed, reserve) - reserve / 2;
+  };
+  return !is_guarded || spare_memory() > needed || memory_beside(kept_of) > 0;
+}
+
+[[gnu::weak]] void release_free_pages() {
+  ::malloc_trim(0);
 }
 
 std::uint64_t unused_address_bytes(std::size_t threads_to_come) {
   const std::uint64_t limit = address_limit();
-  const std::uint64_t taken = own_sizes().mapped + threads_to_come * thread_stack_bytes();
-  return limit == no_memory_limit ? limit : limit - std::min(limit, taken);
-}
-
-std::uint64_t resident_bytes() {
-  const Sizes sizes = own_sizes();
-  return sizes.resident - sizes.of_files;
+  if (limit == no_memory_limit) {
+    return limit;
+  }
+  return limit - std::min(limit, own_use().mapped + threads_to_come * thread_stack_bytes());
 }
 
 std::size_t mappable_bytes(std::size_t wanted) {

@@ -1,9 +1,17 @@
 // How much memory this process may take. In a container, that is often far below the machine's.
+//
+// Under a limit, a server follows one measured signal. Its *spare memory* is the limit, minus its
+// use, minus a reserve. The use is its resident pages in a cgroup, and its mapped bytes under
+// `ulimit -v`. The reserve is 64 MiB, but between a sixteenth and a quarter of the limit.
+//
+// A store grows only into the spare memory (server/store/memory_guard.h). Long requests and answers
+// may also take half of the reserve. The other half is for the request that runs, and the kernel.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <string_view>
 
 namespace kv::host {
 
@@ -16,16 +24,35 @@ std::uint64_t usable_memory_bytes(std::size_t threads);
 /// the folders proc and sys.
 std::uint64_t cgroup_memory_bytes(const std::filesystem::path& root = "/");
 
-/// How much more this process may take under its cgroup's limit, as that was at the first call. A
-/// sixteenth of the limit stays for the kernel. Without a limit it is no_memory_limit.
-std::uint64_t unused_cgroup_bytes();
+/// If this environment variable has a number N, the process takes only 1/N of its cgroup's limit.
+inline constexpr const char* cgroup_sharers_variable = "QUINTET_CGROUP_SHARERS";
+
+/// Measures the spare memory, as it will be with so many more threads. The limits count as they
+/// were at the first call. Without a limit it is no_memory_limit.
+std::uint64_t spare_memory(std::size_t threads_to_come = 0);
+/// Measures how much more the buffers of connections may take.
+std::uint64_t memory_for_buffers();
+
+/// Turns on the three functions below. A server under a limit calls it before it starts a thread.
+void guard_memory();
+bool is_memory_guarded();
+/// Returns true if the last measurement of any thread found no spare memory.
+bool was_memory_short();
+/// Measures whether a request or an answer of this size may go on. Up to an eighth of the reserve,
+/// it may while half of the reserve is left.
+bool has_memory_for(std::size_t bytes);
+/// Only a client's connection that holds so much is closed for a lack of memory.
+inline constexpr std::size_t closable_bytes_min = 64 * 1024;
+inline constexpr std::string_view why_memory_is_short =
+    "the server is near its limit of memory (cgroup or ulimit -v)";
+
+/// Returns the allocator's free pages to the system now. The servers replace this function
+/// (server/allocator/allocator.cc).
+void release_free_pages();
 
 /// How much more this process may map under `ulimit -v`, once it has started so many more threads.
 /// Without a limit it is no_memory_limit.
 std::uint64_t unused_address_bytes(std::size_t threads_to_come);
-
-/// The memory that this process holds, without the pages of files, which the kernel can drop.
-std::uint64_t resident_bytes();
 
 /// Returns `wanted` if the system would map so many more bytes now, or else about as many as it
 /// would. `ulimit -v` and strict overcommit show here, but a cgroup's limit does not.
