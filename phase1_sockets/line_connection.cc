@@ -1,6 +1,8 @@
 // Step 4 of a request over TCP: the store executes it. This file also logs requests and answers.
 #include "phase1_sockets/line_connection.h"
 
+#include <algorithm>
+
 #include "common/os/process/this_thread.h"
 
 namespace kv::sockets {
@@ -27,9 +29,9 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
   } else {
     context_.log.skip(1);  // under load, the log has a gap
   }
-  // A write with an ID may be a retry. try_now() executes it unless the Deduplicator knows the ID.
-  if (ReplyView reply; context_.service.try_now(command, reply)) {
-    return answer(number, reply, *output_);
+  // A write with an ID may be a retry. It is executed unless the Deduplicator knows the ID.
+  if (context_.local != nullptr) {
+    return answer(number, context_.local->execute(command), *output_);
   }
   submit_and_wait(number, command);  // extension: a replica's reply comes later
 }
@@ -61,21 +63,23 @@ bool LineConnection::may_continue() {
   return true;
 }
 
-// --- the look-ahead's shortcut -------------------------------------------------------------------
+// --- the short way -------------------------------------------------------------------------------
 
-/// The shortcut writes no log lines, so it is closed while requests are logged.
-dialects::LookAhead::Shortcut LineConnection::shortcut() {
-  return {.open = !context_.log.logs_requests(),
+/// The short way writes no log lines, so it is closed while requests are logged.
+dialects::LineOwner::ShortWay LineConnection::short_way() {
+  return {.store = context_.log.logs_requests() ? nullptr : context_.local,
           .requests_more = requests_left_,
-          .answer_bytes = home_.limits.output_bytes_max};
+          .answer_bytes = output_bytes_max()};
 }
 
-void LineConnection::served(const dialects::LookAhead::Served& served) {
-  requests_left_ -= served.gets + served.puts - 1;
+void LineConnection::served(std::span<const PlainRequest> requests) {
+  const auto gets =
+      static_cast<std::size_t>(std::ranges::count(requests, true, &PlainRequest::gets));
+  requests_left_ -= requests.size() - 1;
   has_executed_ = true;
-  context_.log.skip(served.gets + served.puts);
-  context_.counters.count(Verb::get, served.gets);
-  context_.counters.count(Verb::put, served.puts);
+  context_.log.skip(requests.size());
+  context_.counters.count(Verb::get, gets);
+  context_.counters.count(Verb::put, requests.size() - gets);
 }
 
 // --- the beginning and the end -------------------------------------------------------------------

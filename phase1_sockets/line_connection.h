@@ -27,9 +27,8 @@ class LineConnection final : public Connection, private dialects::LineOwner {
   bool may_continue() override;
   void submit(std::uint64_t number, Command& command) override;
   void malformed(std::size_t bytes) override;
-  Store* near_store() override { return context_.near_store; }
-  dialects::LookAhead::Shortcut shortcut() override;
-  void served(const dialects::LookAhead::Served& served) override;
+  ShortWay short_way() override;
+  void served(std::span<const PlainRequest> requests) override;
 
   // Connection calls these.
   State feed(ByteView bytes, Bytes& out) override;

@@ -126,9 +126,9 @@ void UdpServer::execute(Command& command, Request& request) {
   } else {
     context_.log.skip(1);  // under load, the log has a gap
   }
-  // A write with an ID may be a retry. try_now() executes it unless the Deduplicator knows the ID.
-  if (ReplyView reply; context_.service.try_now(command, reply)) {
-    return answer(command, reply, request);
+  // A write with an ID may be a retry. It is executed unless the Deduplicator knows the ID.
+  if (context_.local != nullptr) {
+    return answer(command, context_.local->execute(command), request);
   }
   submit(command, request);  // extension: a replica's reply comes later
 }

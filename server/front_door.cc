@@ -303,10 +303,10 @@ ServerHealth FrontDoor::health() const {
   ServerHealth health;
   if (options_.health) {
     health = options_.health();
-  } else if (!service_.is_local() && !service_.healthy()) {
+  } else if (service_.local() == nullptr && !service_.healthy()) {
     health = {.why = "the store does not serve", .offer = ServerHealth::Offer::nothing};
   }
-  if (!health.why && (service_.is_local() ? !service_.healthy() : is_store_full())) {
+  if (!health.why && (service_.local() != nullptr ? !service_.healthy() : is_store_full())) {
     health.why = host::was_memory_short()
                      ? "the store is full: " + std::string{host::why_memory_is_short}
                      : "the store is full (--memory-max)";

@@ -8,14 +8,16 @@
 
 namespace kv::server {
 
-TimeWatch::TimeWatch(host::EventLoop& loop, host::Log& log, const Service& service,
+TimeWatch::TimeWatch(host::EventLoop& loop, host::Log& log, Service& service,
                      std::function<std::uint64_t()> ahead_ms)
     : log_(log),
       service_(service),
       ahead_ms_(std::move(ahead_ms)),
       alarm_(loop, [this] { check(); }) {
   if (!ahead_ms_) {
-    ahead_ms_ = [is_local = service.is_local()] { return is_local ? local_time().ahead_ms() : 0; };
+    ahead_ms_ = [is_local = service.local() != nullptr] {
+      return is_local ? local_time().ahead_ms() : 0;
+    };
   }
 }
 
@@ -37,7 +39,7 @@ void TimeWatch::check() {
     return;
   }
   warn_at_ = host::run_now() + warn_every;
-  const bool goes_on = service_.is_local() || service_.store_level() >= fifth_feature_level;
+  const bool goes_on = service_.local() != nullptr || service_.store_level() >= fifth_feature_level;
   host::LogWriter{log_}.write(
       Level::warn,
       wire::LogFields{}

@@ -22,7 +22,7 @@ class TimeWatch {
 
   /// `ahead_ms` may be empty. Then a local service has the time of this process, and any other
   /// service is never ahead.
-  TimeWatch(host::EventLoop& loop, host::Log& log, const Service& service,
+  TimeWatch(host::EventLoop& loop, host::Log& log, Service& service,
             std::function<std::uint64_t()> ahead_ms);
 
   void start() { alarm_.arm(check_every); }
@@ -33,7 +33,7 @@ class TimeWatch {
   void check();
 
   host::Log& log_;
-  const Service& service_;
+  Service& service_;
   std::function<std::uint64_t()> ahead_ms_;
   Instant warn_at_{};
   host::Alarm alarm_;

@@ -10,7 +10,6 @@
 #include "common/core/varint.h"
 #include "common/dialects/parsers/resp.h"
 #include "common/store/commands/request.h"
-#include "common/store/shards.h"
 
 namespace kv::dialects {
 namespace {
@@ -103,7 +102,7 @@ void Conversation::keep_rest() {
 }
 
 Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
-  Service& service = owner.runner().service();
+  LocalService* const local = owner.runner().service().local();
   while (unanswered() == 0) {
     if (const auto state = is_listening() ? serve_listener(out, owner) : std::nullopt) {
       return *state;
@@ -115,12 +114,8 @@ Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
       queued_.front().is_job ? begin_queued_jobs(out, owner) : send(out, owner);
       continue;
     }
-    if (Store* const store = service.near_store(); store != nullptr && ending_.empty()) {
-      serve_near(*store, out, owner);
-    } else if (Shards* const shards = service.near_shards(); shards != nullptr && ending_.empty()) {
-      serve_near(*shards, out, owner);
-    } else if (service.is_local() && ending_.empty()) {
-      serve_plain(service, out, owner);
+    if (local != nullptr && ending_.empty()) {
+      serve_plain(*local, out, owner);
     }
     if (const std::optional<State> state = take_requests(out, owner); state && queued_.empty()) {
       return *state;
@@ -154,15 +149,13 @@ std::optional<Conversation::State> Conversation::serve_listener(Bytes& out, Owne
 /// begin now.
 std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner& owner) {
   Service& service = owner.runner().service();
-  const bool has_shards = service.near_shards() != nullptr;
-  const bool is_near = has_shards || service.near_store() != nullptr;
-  const std::size_t most = has_shards                       ? Shards::at_once_max
-                           : service.is_local() && !is_near ? 1
-                                                            : requests_together_max;
+  const LocalService* const local = service.local();
+  const std::size_t most =
+      local == nullptr || local->wants_pipelines() ? requests_together_max : single_requests_max;
   while (queued_.size() < most && requests_.size() + early_answers_.size() < program_bytes_enough) {
-    if (ShortRequest next;
-        is_near && !queued_.empty() && read_short(unread_, next) && next.is_plain()) {
-      break;  // serve_near() is faster
+    if (PlainRequest next; local != nullptr && !queued_.empty() && read_short(unread_, next) &&
+                           !next.has_attributes()) {
+      break;  // serve_plain() is faster
     }
     Bytes last_words;
     const Found found =
@@ -235,126 +228,67 @@ void Conversation::consume() {
   next_request();
 }
 
-// --- short requests ------------------------------------------------------------------------------
+// --- plain requests ------------------------------------------------------------------------------
 
-/// Executes gets and sets directly in a local store. Reads several at once, so that the
-/// CPU fetches their entries together. After a request that it can't execute, it reads one at a
-/// time again.
-template <typename StoreOrShards>
-void Conversation::serve_near(StoreOrShards& store, Bytes& out, Owner& owner) {
-  static_assert(short_max <= Shards::at_once_max);
+class Conversation::Answers final : public PlainAnswers {
+ public:
+  Answers(Conversation& conversation, Bytes& out, Owner& owner)
+      : conversation_(conversation), out_(out), owner_(owner) {}
+
+  bool add(const PlainRequest& request, const std::optional<ByteView>& found,
+           std::uint32_t flags) override {
+    if (!owner_.may_continue()) {
+      return false;
+    }
+    if (!request.gets) {
+      owner_.write_begins(request.lives_ms == 0 ? Verb::put : Verb::update, request.key);
+    }
+    conversation_.answer_short(request, found, flags, out_);
+    conversation_.unread_.remove_prefix(request.bytes);
+    conversation_.next_request();
+    return true;
+  }
+
+ private:
+  Conversation& conversation_;
+  Bytes& out_;
+  Owner& owner_;
+};
+
+/// Passes gets and sets to the store in batches. After a request that the store has left out, it
+/// reads one at a time again, so that few requests are read twice.
+void Conversation::serve_plain(LocalService& store, Bytes& out, Owner& owner) {
   // Static, because initializing them for each call would take longer than a request.
-  static thread_local std::array<ShortRequest, short_max> requests;
-  static thread_local std::array<HashedKey, short_max> keys;
+  static thread_local std::array<PlainRequest, plain_requests_max> requests;
+  Answers answers{*this, out, owner};
   for (;;) {
     std::size_t count = 0;
     for (ByteView ahead = unread_; count < look_ahead_ && read_short(ahead, requests[count]);) {
-      keys[count].key = requests[count].key;
-      ahead.remove_prefix(requests[count].bytes);
-      ++count;
+      ahead.remove_prefix(requests[count++].bytes);
     }
-    store.expect(std::span{keys}.first(count));
-    for (std::size_t i = 0; i < count; ++i) {
-      if (!serve_short(requests[i], keys[i], store, out, owner)) {
-        look_ahead_ = 1;
-        return;
-      }
+    if (count > 0 && store.execute_plain(std::span{requests}.first(count), answers) < count) {
+      look_ahead_ = 1;
+      return;
     }
     if (count < look_ahead_) {
       return;
     }
-    look_ahead_ = std::min(2 * look_ahead_, short_max);
+    look_ahead_ = std::min(2 * look_ahead_, plain_requests_max);
   }
-}
-
-bool Conversation::serve_short(const ShortRequest& request, const HashedKey& key, Store& store,
-                               Bytes& out, Owner& owner) {
-  if (key.key.empty() || key.key.size() > key_bytes_max || request.value.size() > value_bytes_max ||
-      is_marked(key.key) || has_head(request.value)) {
-    return false;
-  }
-  const std::optional<ByteView> found = request.gets ? store.get(key) : std::nullopt;
-  if (request.gets ? found && has_head(*found) : !request.is_plain()) {
-    return serve_item(request, key, found.value_or(""), store, out, owner);
-  }
-  if ((!request.gets && store.is_full()) || !owner.may_continue()) {
-    return false;
-  }
-  if (!request.gets) {
-    owner.write_begins(Verb::put, key.key);
-    store.put(key, request.value);
-  }
-  answer_short(request, found, 0, out);
-  unread_.remove_prefix(request.bytes);
-  next_request();
-  return true;
-}
-
-/// The same for an item with an expiry or flags. `stored` is what a get has found.
-[[gnu::noinline]] bool Conversation::serve_item(const ShortRequest& request, const HashedKey& key,
-                                                ByteView stored, Store& store, Bytes& out,
-                                                Owner& owner) {
-  const std::optional<Item> found = request.gets ? store.living_string(stored) : std::nullopt;
-  if ((request.gets ? !found : store.is_full() || !store.can_put_item()) || !owner.may_continue()) {
-    return false;
-  }
-  if (found) {
-    answer_short(request, found->value, found->flags, out);
-  } else {
-    owner.write_begins(request.lives_ms == 0 ? Verb::put : Verb::update, key.key);
-    store.put_item(key, request.value, request.flags, request.lives_ms);
-    answer_short(request, std::nullopt, 0, out);
-  }
-  unread_.remove_prefix(request.bytes);
-  next_request();
-  return true;
-}
-
-bool Conversation::serve_short(const ShortRequest& request, const HashedKey& key, Shards& shards,
-                               Bytes& out, Owner& owner) {
-  bool is_served = false;
-  const auto work = [&](Store& store) { is_served = serve_short(request, key, store, out, owner); };
-  shards.with_store_of(key.key, !request.gets, std::cref(work));
-  return is_served;
-}
-
-/// The same for a cache, which must see each use. A request that it refuses takes the usual way
-/// after that.
-void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
-  static thread_local Command command;
-  for (ShortRequest request; read_short(unread_, request) && request.is_plain() &&
-                             !(request.gets && shows_flags()) && owner.may_continue();) {
-    command.verb = request.gets ? Verb::get : Verb::put;
-    command.key = request.key;
-    command.value = request.value;
-    if (!request.gets) {
-      owner.write_begins(Verb::put, request.key);
-    }
-    ReplyView reply;
-    if (!service.try_now(command, reply) || reply.status > Status::not_found) {
-      break;
-    }
-    const bool has_found = request.gets && reply.status == Status::ok;
-    answer_short(request, has_found ? std::optional{reply.value} : std::nullopt, 0, out);
-    unread_.remove_prefix(request.bytes);
-    next_request();
-  }
-  shrink(command.key);
-  shrink(command.value);
 }
 
 // --- programs ------------------------------------------------------------------------------------
 
 void Conversation::send(Bytes& out, Owner& owner) {
   Service& service = owner.runner().service();
-  Shards* const shards = service.near_shards();
-  if (shards != nullptr && !attempts_.has_failed()) {
-    if (const std::size_t done = shards->try_requests(requests_, out); done > 0) {
+  LocalService* const local = service.local();
+  const bool goes_alone = local != nullptr && !local->wants_pipelines();
+  if (goes_alone && !attempts_.has_failed()) {
+    if (const std::size_t done = local->try_requests(requests_, out); done > 0) {
       return drop(done);
     }
   }
-  // A program of several requests would hold the locks of many shards.
-  const std::size_t most = shards != nullptr ? 1 : std::min(queued_.size(), sent_max_);
+  const std::size_t most = goes_alone ? 1 : std::min(queued_.size(), sent_max_);
   sent_ = 1;
   while (sent_ < most && !queued_[sent_].is_job &&
          (may_mix_ || queued_[sent_].writes == queued_.front().writes)) {
@@ -363,8 +297,8 @@ void Conversation::send(Bytes& out, Owner& owner) {
   static thread_local Command command;
   write_program(sent_, command);
   // After a failure it lets the loop serve others, since it may wait for the turn of one of them.
-  if (ReplyView reply; !attempts_.has_failed() && service.try_now(command, reply)) {
-    hear(reply, out, owner.runner());
+  if (local != nullptr && !attempts_.has_failed()) {
+    hear(local->execute(command), out, owner.runner());
   } else {
     service.gather(command, owner.later());
   }

@@ -21,7 +21,7 @@
 #include "common/dialects/attempts.h"
 #include "common/dialects/parsers/short_request.h"
 #include "common/dialects/runner.h"
-#include "common/kv/service.h"
+#include "common/kv/local_service.h"
 #include "common/store/store.h"
 
 namespace kv::dialects {
@@ -67,8 +67,8 @@ class Conversation {
   /// A program gets no further requests when it has so many, or so many bytes.
   static constexpr std::size_t requests_together_max = 1024;
   static constexpr std::size_t program_bytes_enough = 256 * 1024;
-  /// Short requests whose entries are fetched into the CPU's caches at once.
-  static constexpr std::size_t short_max = 16;
+  /// A local store that wants no pipelines gets so many requests at once.
+  static constexpr std::size_t single_requests_max = 16;
 
   enum class State : std::uint8_t {
     need_input,  // all complete requests have begun; ready for more bytes
@@ -155,12 +155,10 @@ class Conversation {
   virtual void fail(const ReplyView& reply, Bytes& out) = 0;
 
   /// A shortcut for a get or set of database 0 at the front of `bytes`. False is always right.
-  virtual bool read_short(ByteView bytes, ShortRequest& request) const = 0;
+  virtual bool read_short(ByteView bytes, PlainRequest& request) const = 0;
   /// Its answer; `found` and `flags` are those of the string that a get has found.
-  virtual void answer_short(const ShortRequest& request, std::optional<ByteView> found,
+  virtual void answer_short(const PlainRequest& request, const std::optional<ByteView>& found,
                             std::uint32_t flags, Bytes& out) = 0;
-  /// Whether the answer of a get has more than the value.
-  virtual bool shows_flags() const = 0;
 
   /// While is_listening(): writes what has come.
   virtual Listening listen(Bytes& /*out*/, Owner& /*owner*/, Urgency /*urgency*/) {
@@ -171,6 +169,7 @@ class Conversation {
   void finish(std::string_view why) { ending_ = why; }
 
  private:
+  class Answers;
   enum class Route : std::uint8_t { store, pipelined_job, job_ahead, single_job };
   struct Queued {
     std::size_t bytes;  // in requests_
@@ -188,15 +187,7 @@ class Conversation {
   void take(ByteView bytes);
   void keep_rest();
 
-  template <typename StoreOrShards>
-  void serve_near(StoreOrShards& store, Bytes& out, Owner& owner);
-  bool serve_short(const ShortRequest& request, const HashedKey& key, Store& store, Bytes& out,
-                   Owner& owner);
-  bool serve_short(const ShortRequest& request, const HashedKey& key, Shards& shards, Bytes& out,
-                   Owner& owner);
-  bool serve_item(const ShortRequest& request, const HashedKey& key, ByteView stored, Store& store,
-                  Bytes& out, Owner& owner);
-  void serve_plain(Service& service, Bytes& out, Owner& owner);
+  void serve_plain(LocalService& store, Bytes& out, Owner& owner);
 
   void send(Bytes& out, Owner& owner);
   void write_program(std::size_t count, Command& command) const;
@@ -213,7 +204,7 @@ class Conversation {
   void begin_queued_jobs(Bytes& out, Owner& owner);
   void end_queued_jobs(Bytes& out);
 
-  std::size_t look_ahead_ = 1;  // short requests to read at once
+  std::size_t look_ahead_ = 1;  // plain requests to read at once
   Bytes held_;                  // input kept from earlier feeds
   ByteView unread_;             // of held_, or, during a feed(), of the bytes given
   Bytes requests_;              // for the store, each with its length

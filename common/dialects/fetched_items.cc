@@ -3,6 +3,7 @@
 #include <set>
 
 #include "common/core/varint.h"
+#include "common/kv/local_service.h"
 
 namespace kv::dialects {
 namespace {
@@ -26,12 +27,11 @@ ByteView FetchedItems::answer_to(Question::Kind kind, ByteView text) {
   Known& known = entry->second;
   known.kind = kind;
   known.is_used = true;
-  if (known.answer.empty() && !misses_ && moment_ > 0 && service_.is_local()) {
+  if (known.answer.empty() && !misses_ && moment_ > 0 && service_.local() != nullptr) {
     const Program program{.is_guarded = true, .questions = {{kind, entry->first}}};
     Command command{.verb = Verb::view};
     append_program(command.value, program);
-    ReplyView reply;
-    if (service_.try_now(command, reply) && reply.status == Status::ok) {
+    if (const ReplyView reply = service_.local()->execute(command); reply.status == Status::ok) {
       learn(program.questions, program_reply_of(reply.value).value_or(ProgramReply{}), nullptr);
       misses_ = bytes_ > commands::Budget::read_bytes_max;
     }

@@ -191,12 +191,13 @@ void MemcacheConversation::announce_writes(ByteView bytes, Owner& owner) {
   }
 }
 
-bool MemcacheConversation::read_short(ByteView bytes, ShortRequest& request) const {
+bool MemcacheConversation::read_short(ByteView bytes, PlainRequest& request) const {
   return trusted_ && reader_.is_before_request() && read_short_memcache(bytes, request);
 }
 
-void MemcacheConversation::answer_short(const ShortRequest& request, std::optional<ByteView> found,
-                                        std::uint32_t flags, Bytes& out) {
+void MemcacheConversation::answer_short(const PlainRequest& request,
+                                        const std::optional<ByteView>& found, std::uint32_t flags,
+                                        Bytes& out) {
   if (found) {
     commands::append_memcache_value(out, request.key, {.value = *found, .flags = flags});
   }

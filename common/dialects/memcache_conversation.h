@@ -34,10 +34,9 @@ class MemcacheConversation final : public Conversation {
   void run(ByteView bytes, commands::Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;
-  bool read_short(ByteView bytes, ShortRequest& request) const override;
-  void answer_short(const ShortRequest& request, std::optional<ByteView> found, std::uint32_t flags,
-                    Bytes& out) override;
-  bool shows_flags() const override { return true; }
+  bool read_short(ByteView bytes, PlainRequest& request) const override;
+  void answer_short(const PlainRequest& request, const std::optional<ByteView>& found,
+                    std::uint32_t flags, Bytes& out) override;
 
   void run_own(commands::MemcacheCall& call);
   void refuse_value(commands::Workspace& items, Bytes& out);

@@ -197,13 +197,14 @@ bool RespConversation::make_job(const Request& request, Job& job) {
   return describe_request(request, job);
 }
 
-bool RespConversation::read_short(ByteView bytes, ShortRequest& request) const {
+bool RespConversation::read_short(ByteView bytes, PlainRequest& request) const {
   return !queue_ && !listener_ && client_.trusted && client_.database == 0 &&
          !reader_.has_begun() && read_short_resp(bytes, request);
 }
 
-void RespConversation::answer_short(const ShortRequest& request, std::optional<ByteView> found,
-                                    std::uint32_t /*flags*/, Bytes& out) {
+void RespConversation::answer_short(const PlainRequest& request,
+                                    const std::optional<ByteView>& found, std::uint32_t /*flags*/,
+                                    Bytes& out) {
   wire::RespWriter writer{out, client_.version};
   client_.activity->command.set(request.gets ? &name_of_get : &name_of_set);
   if (!request.gets) {

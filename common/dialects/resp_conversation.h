@@ -66,10 +66,9 @@ class RespConversation final : public Conversation {
   void run(ByteView bytes, commands::Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;
-  bool read_short(ByteView bytes, ShortRequest& request) const override;
-  void answer_short(const ShortRequest& request, std::optional<ByteView> found, std::uint32_t flags,
-                    Bytes& out) override;
-  bool shows_flags() const override { return false; }
+  bool read_short(ByteView bytes, PlainRequest& request) const override;
+  void answer_short(const PlainRequest& request, const std::optional<ByteView>& found,
+                    std::uint32_t flags, Bytes& out) override;
   Listening listen(Bytes& out, Owner& owner, Urgency urgency) override;
 
   std::uint64_t seed() const;

@@ -8,7 +8,6 @@
 #include "common/dialects/items/viewed_items.h"
 #include "common/store/commands/commit_size.h"
 #include "common/store/commands/replay.h"
-#include "common/store/shards.h"
 #include "common/store/store.h"
 
 namespace kv::dialects {
@@ -115,16 +114,9 @@ bool only_keeps_scripts(const Changes& changes) {
 }  // namespace
 
 bool Runner::run(Job& job) {
-  if (Store* const store = service_.near_store()) {
-    store->run_alone(work_of(job));
-    return true;
-  }
-  if (Shards* const shards = job.only_publishes ? service_.near_shards() : nullptr) {
-    shards->with_store_of(job.keys.front(), true,
-                          [this, &job](Store& store) { store.run_alone(work_of(job)); });
-    return true;
-  }
-  if ((job.is_eval || job.is_long_command) && run_alone(job)) {
+  using Key = std::optional<ByteView>;
+  if (run_alone(job, {.may_lock_all = job.is_eval || job.is_long_command,
+                      .only_key = job.only_publishes ? Key{job.keys.front()} : Key{}})) {
     return true;
   }
   job.began = loop_.now();
@@ -157,7 +149,7 @@ void Runner::abandon() {
 }
 
 /// Nobody else uses the items meanwhile, so the job needs no guards.
-Service::Work Runner::work_of(Job& job) {
+LocalService::Work Runner::work_of(Job& job) {
   return [this, &job](Items& store, Basis basis, Changes& changes) {
     if (basis.script_bytes_max == 0) {  // a cache has set it already
       basis.script_bytes_max = script_bytes_max_for(basis.memory_max);
@@ -171,13 +163,15 @@ Service::Work Runner::work_of(Job& job) {
   };
 }
 
-/// False if the service does not offer that.
-bool Runner::run_alone(Job& job) {
-  const Service::Alone result = service_.run_alone(work_of(job));
-  if (result == Service::Alone::store_is_full) {
+/// False if the service is not local, or declines.
+bool Runner::run_alone(Job& job, const LocalService::Reach& reach) {
+  using enum LocalService::Alone;
+  LocalService* const local = service_.local();
+  const auto result = local != nullptr ? local->run_alone(work_of(job), reach) : declined;
+  if (result == store_is_full) {
     job.failure = Reply::failure(Status::unavailable, FailureReason::store_is_full);
   }
-  return result != Service::Alone::not_offered;
+  return result != declined;
 }
 
 // --- groups and lines ----------------------------------------------------------------------------
@@ -274,7 +268,9 @@ bool Runner::advance(GroupIterator group) {
       reply = too_much_written;
     } else if (loop_.now() - group->jobs.front()->began > job_time_max) {
       reply = too_late;
-    } else if (group->attempts.has_failed() || !service_.try_now(group->command, reply)) {
+    } else if (service_.local() != nullptr && !group->attempts.has_failed()) {
+      reply = service_.local()->execute(group->command);
+    } else {
       // After a failure it lets the loop serve others, since it may wait for one of them.
       service_.gather(group->command, [this, group](const Reply& late) {
         loop_.post([this, group, late] { on_reply(group, late); });

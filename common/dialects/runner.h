@@ -34,7 +34,7 @@
 #include "common/dialects/jobs/job.h"
 #include "common/dialects/jobs/job_clock.h"
 #include "common/dialects/jobs/job_lines.h"
-#include "common/kv/service.h"
+#include "common/kv/local_service.h"
 
 namespace kv::dialects {
 
@@ -104,8 +104,8 @@ class Runner {
   };
   using GroupIterator = std::list<Group>::iterator;
 
-  Service::Work work_of(Job& job);
-  bool run_alone(Job& job);
+  LocalService::Work work_of(Job& job);
+  bool run_alone(Job& job, const LocalService::Reach& reach = {.may_lock_all = true});
   bool collect_keys(Job& first);
   void start_anew(Group& group);
   void postpone(Group& group, std::size_t jobs_kept);

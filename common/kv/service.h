@@ -4,19 +4,15 @@
 
 #include <cstdint>
 #include <functional>
-#include <tuple>
+#include <utility>
 
 #include "common/kv/command.h"
 
 namespace kv {
 
 class ChangeFeed;
-class Items;
-class Shards;
-class Store;
+class LocalService;
 class SubscriberCounts;
-struct Basis;
-struct Changes;
 
 class Service {
  public:
@@ -40,14 +36,6 @@ class Service {
   virtual void gather(const Command& command, Done done) { submit(command, std::move(done)); }
   virtual void begin() {}
 
-  /// Executes the command if it can do so without waiting, which avoids a callback and a copy of
-  /// the value. Then it returns true, and the strings of `reply` are valid until this thread's next
-  /// call. If it returns false, nothing has happened: call submit().
-  virtual bool try_now(const Command& command, ReplyView& reply) {
-    std::ignore = std::tie(command, reply);
-    return false;
-  }
-
   /// In which order the commands of one thread take effect, if several wait for their replies. It
   /// does not cover commands that fail, or a read beside a write.
   enum class Order : std::uint8_t {
@@ -59,22 +47,8 @@ class Service {
   /// The store executes new commands at this feature level, or a higher one.
   virtual FeatureLevel store_level() const { return newest_feature_level; }
 
-  /// True if try_now() executes every command without an ID.
-  virtual bool is_local() const { return false; }
-
-  /// The store behind this service, if only the calling thread uses it and plain gets and puts may
-  /// go there directly instead of through submit(). Null if there is no such store.
-  virtual Store* near_store() { return nullptr; }
-  /// The same for a store that other threads use too.
-  virtual Shards* near_shards() { return nullptr; }
-
-  // Scripts reach their items in one of two ways. If a service offers neither, they fetch the
-  // items.
-
-  using Work = std::function<void(Items&, const Basis&, Changes&)>;
-  enum class Alone : std::uint8_t { not_offered, done, store_is_full };
-  /// A local store calls `work` while no other command runs, and commits its changes.
-  virtual Alone run_alone(const Work& /*work*/) { return Alone::not_offered; }
+  /// Returns this service if it is a server's own store, which answers at once (local_service.h).
+  virtual LocalService* local() { return nullptr; }
   /// True if this is a replica that gives Reply::view to a program that asks for a view.
   virtual bool gives_views() const { return false; }
 

@@ -12,6 +12,7 @@
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 #include "common/kv/items/page_bytes.h"
+#include "common/kv/plain_request.h"
 #include "common/kv/program.h"
 #include "common/store/commands/call.h"
 #include "common/store/commands/execute.h"
@@ -25,8 +26,11 @@ constexpr std::size_t answer_bytes_enough = 64 * 1024;
 /// A smaller store is in the processor's caches anyway.
 constexpr std::size_t prefetched_bytes_min = 512 * 1024;
 
+/// One call of try_requests() executes at most so many.
+constexpr std::size_t at_once_max = 16;
+
 template <typename T>
-using Few = boost::container::static_vector<T, Shards::at_once_max>;
+using Few = boost::container::static_vector<T, std::max(at_once_max, plain_requests_max)>;
 
 bool asks_for_totals(const Command& command) {
   const auto is_totals = [](const Question& each) { return each.kind == Question::Kind::totals; };
@@ -497,10 +501,33 @@ ShardedStore::ShardSet ShardedStore::shards_of(const Command& command) const {
   return wanted;
 }
 
-void ShardedStore::with_store_of(ByteView key, bool writes,
-                                 const std::function<void(Store&)>& work) {
+void ShardedStore::with_store_of(ByteView key, const std::function<void(Store&)>& work) {
   follow_demand();
-  apply_in(number_of(key), work, writes);
+  apply_in(number_of(key), work);
+}
+
+std::size_t ShardedStore::try_plain(std::span<const PlainRequest> requests, PlainAnswers& answers) {
+  follow_demand();
+  Few<Target> targets;
+  for (const PlainRequest& request : requests) {
+    const HashedKey key = hashed(request.key);
+    targets.push_back({number_of(key), key});
+  }
+  prefetch({targets.data(), targets.size()});
+  std::size_t done = 0;
+  for (const Target& target : targets) {
+    const PlainRequest& request = requests[done];
+    bool is_done = false;
+    const auto work = [&](Store& store) {
+      is_done = store.try_plain(request, target.key.hash, answers);
+    };
+    apply_in(target.shard, work, !request.gets);
+    if (!is_done) {
+      break;
+    }
+    ++done;
+  }
+  return done;
 }
 
 std::size_t ShardedStore::try_requests(ByteView requests, Bytes& answers) {
@@ -586,16 +613,6 @@ std::optional<ShardedStore::Target> ShardedStore::target_of(const Request& reque
   Bytes buffer;
   const HashedKey key = hashed(item_key(request.database, *name, buffer));
   return Target{number_of(key), {buffer.empty() ? key.key : ByteView{}, key.hash}};
-}
-
-void ShardedStore::expect(std::span<HashedKey> keys) {
-  check(keys.size() <= at_once_max);
-  Few<Target> targets;
-  for (HashedKey& key : keys) {
-    key = hashed(key.key);
-    targets.push_back({number_of(key), key});
-  }
-  prefetch({targets.data(), targets.size()});
 }
 
 /// Lets the cache misses of several keys overlap, and leaves out shards that are busy. Clang can't

@@ -11,18 +11,18 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "common/core/mutex.h"
 #include "common/kv/command.h"
 #include "common/store/changes/change_feed.h"
-#include "common/store/shards.h"
 #include "common/store/store.h"
 
 namespace kv {
 
-class ShardedStore : public Shards {
+class ShardedStore {
  public:
   static constexpr std::size_t shards_max = 256;
   /// For any number of threads. A script or a scan takes every lock, so each further shard would
@@ -55,10 +55,14 @@ class ShardedStore : public Shards {
 
   /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
-  void expect(std::span<HashedKey> keys) override;
-  void with_store_of(ByteView key, bool writes, const std::function<void(Store&)>& work) override;
-  std::size_t try_requests(ByteView requests, Bytes& answers) override;
-  /// See Service::run_alone(). It locks all shards, so that `work` sees one moment.
+  /// See LocalService::execute_plain(). It ignores IDs, and holds one shard's lock at a time.
+  std::size_t try_plain(std::span<const PlainRequest> requests, PlainAnswers& answers);
+  /// See LocalService::try_requests().
+  std::size_t try_requests(ByteView requests, Bytes& answers);
+  /// Calls `work` with the store that has this stored key, under its lock. `work` may use no other
+  /// key. Store::is_full() counts all shards meanwhile.
+  void with_store_of(ByteView key, const std::function<void(Store&)>& work);
+  /// See LocalService::run_alone(). It locks all shards, so that `work` sees one moment.
   void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
 
   /// As Store::begin_at(). `feed` learns that the lower revisions are another store's.

@@ -36,7 +36,9 @@
 namespace kv {
 
 class Executor;
+class PlainAnswers;
 class UndoLog;
+struct PlainRequest;
 struct Request;
 
 /// The reason why the command is invalid for any store: something is too long, or the key is empty.
@@ -89,9 +91,13 @@ class Store : public Items {
   /// work. If it returns false, nothing has happened: the store has no clock, is full, or has a
   /// program's turn.
   bool try_request(const Request& request, Bytes& answers);
+  /// See LocalService::execute_plain(). It ignores IDs.
+  std::size_t try_plain(std::span<const PlainRequest> requests, PlainAnswers& answers);
+  /// The same for one request, whose key is hashed already.
+  bool try_plain(const PlainRequest& request, std::uint64_t hash, PlainAnswers& answers);
   /// As apply(), for a command that changes nothing. It may ask for a view.
   void read(const Command& command, Reply& reply);
-  /// See Service::run_alone().
+  /// See LocalService::run_alone().
   void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
 
   // The steps of apply(), for callers that execute() a command themselves.
@@ -181,13 +187,6 @@ class Store : public Items {
   std::optional<ByteView> get(const HashedKey& key) const;
   void put(ByteView key, ByteView value) { put(table_.hashed(key), value); }
   void put(const HashedKey& key, ByteView value);
-  /// The item that get() has found, if it is a string that has not expired. Nothing also if the
-  /// store has no clock.
-  std::optional<Item> living_string(ByteView stored) const;
-  /// put_item() needs the clock, and gives watchers no notices.
-  bool can_put_item() const { return clock_ && !recorder_; }
-  /// Puts a string with flags, or with a life that begins now. A life of 0 has no end.
-  void put_item(const HashedKey& key, ByteView value, std::uint32_t flags, std::uint64_t lives_ms);
   /// ok or not_found.
   Status erase(ByteView key);
   /// ok, conflict (`key` holds something else: see matches()) or not_found.
@@ -282,6 +281,9 @@ class Store : public Items {
   // See store_routes.cc.
   ReplyView apply_unstamped(const Command& command);
   bool apply_plain(const Command& command, ReplyView& reply);
+  std::optional<Item> living_string(ByteView stored) const;
+  inline bool try_hashed(const PlainRequest& request, const HashedKey& key, PlainAnswers& answers);
+  bool try_put_item(const PlainRequest& request, const HashedKey& key, PlainAnswers& answers);
   ReplyView apply_planned(const Command& command);
   void expect_requests(ByteView requests) const;
   void prepare_executor();

@@ -4,9 +4,9 @@
 // The routes by which a written string reaches the table. The first one that fits applies. All end
 // in write(). Routes 5 and 6 are the general ones; 1, 3 and 4 only save time.
 //
-// 1. put(): a plain PUT or SET, if the front door has the store at hand (Service::near_store, or
-//    a locked shard). It saves building a Command. Programs that use a Store call it too.
-//    put_item() does the same for a string with an expiry or flags, unless changes are recorded.
+// 1. try_plain(): a PUT or SET on the short way (LocalService::execute_plain()). It saves building
+//    a Command. It also takes a string with an expiry or flags, unless changes are recorded.
+//    Programs that use a Store call put(), which ends alike.
 // 2. apply_unstamped(): a command without a stamp, in a store without a clock. The journals of
 //    0.2.0 have such commands, and must give the same results.
 // 3. apply_plain(): Verb::put without an expiry, flags or a wish for its revision, in a store with
@@ -23,7 +23,10 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/container/static_vector.hpp>
+
 #include "common/core/check.h"
+#include "common/kv/plain_request.h"
 #include "common/kv/program.h"
 #include "common/store/backup/restored_state.h"
 #include "common/store/commands/execute.h"
@@ -59,6 +62,8 @@ std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
   return std::exchange(digest_, std::nullopt).value_or(0);
 }
 
+/// The item that get() has found, if it is a string that has not expired. Nothing also if the store
+/// has no clock.
 std::optional<Item> Store::living_string(ByteView stored) const {
   const Item item = item_of(stored);
   const bool is_it = clock_ && item.kind == ItemKind::string &&
@@ -66,13 +71,60 @@ std::optional<Item> Store::living_string(ByteView stored) const {
   return is_it ? std::optional{item} : std::nullopt;
 }
 
-void Store::put_item(const HashedKey& key, ByteView value, std::uint32_t flags,
-                     std::uint64_t lives_ms) {
-  check(can_put_item());
+[[gnu::always_inline]] inline bool Store::try_hashed(const PlainRequest& request,
+                                                     const HashedKey& key, PlainAnswers& answers) {
+  if (key.key.empty() || key.key.size() > key_bytes_max || is_marked(key.key)) [[unlikely]] {
+    return false;
+  }
+  if (request.gets) {
+    const std::optional<ByteView> found = get(key);
+    if (!found || !has_head(*found)) [[likely]] {
+      return answers.add(request, found, 0);
+    }
+    const std::optional<Item> item = living_string(*found);
+    return item && answers.add(request, item->value, item->flags);
+  }
+  if (request.value.size() > value_bytes_max || has_head(request.value) || is_full()) [[unlikely]] {
+    return false;
+  }
+  if (request.has_attributes()) {
+    return try_put_item(request, key, answers);
+  }
+  if (!answers.add(request, std::nullopt, 0)) {
+    return false;
+  }
+  write_alone(key, request.value, next_revision());
+  return true;
+}
+
+/// Watchers would need notices, which only the other routes give.
+[[gnu::noinline]] bool Store::try_put_item(const PlainRequest& request, const HashedKey& key,
+                                           PlainAnswers& answers) {
+  if (!clock_ || recorder_ || !answers.add(request, std::nullopt, 0)) {
+    return false;
+  }
   time_ms_ = basis().now_ms;
-  const std::uint64_t ends_ms = lives_ms == 0 ? 0 : time_ms_ + lives_ms;
-  put(key, stored({.value = value, .ends_ms = ends_ms, .flags = flags}));
+  const std::uint64_t ends_ms = request.lives_ms == 0 ? 0 : time_ms_ + request.lives_ms;
+  put(key, stored({.value = request.value, .ends_ms = ends_ms, .flags = request.flags}));
   sweep(swept_for_a_write);
+  return true;
+}
+
+bool Store::try_plain(const PlainRequest& request, std::uint64_t hash, PlainAnswers& answers) {
+  return try_hashed(request, {request.key, hash}, answers);
+}
+
+std::size_t Store::try_plain(std::span<const PlainRequest> requests, PlainAnswers& answers) {
+  boost::container::static_vector<HashedKey, plain_requests_max> keys;
+  for (const PlainRequest& request : requests) {
+    keys.push_back({.key = request.key});
+  }
+  expect({keys.data(), keys.size()});
+  std::size_t done = 0;
+  while (done < requests.size() && try_hashed(requests[done], keys[done], answers)) {
+    ++done;
+  }
+  return done;
 }
 
 /// A shortcut for most gets and puts. If it returns false, nothing has happened.

@@ -13,7 +13,7 @@
 
 #include "common/core/bytes.h"
 #include "common/dialects/line/line_conversation.h"
-#include "common/kv/service.h"
+#include "common/kv/local_service.h"
 #include "common/os/clock.h"
 #include "common/os/net/deadlines.h"
 #include "common/os/net/event_loop.h"
@@ -33,7 +33,7 @@ struct LoopContext {
               const host::Deadlines::Timeouts& timeouts)
       : loop(std::move(event_loop)),
         service(its_service),
-        near_store(its_service.near_store()),
+        local(its_service.local()),
         log(*loop, to),
         deadlines(*loop, timeouts) {
     loop->at_turn_end([this] { end_turn(); });
@@ -62,8 +62,8 @@ struct LoopContext {
   }
 
   const std::unique_ptr<host::EventLoop> loop;
-  Service& service;         // use gather(): the loop calls begin() at the end of its turn
-  Store* const near_store;  // the service's store if only this thread uses it, or null
+  Service& service;           // use gather(): the loop calls begin() at the end of its turn
+  LocalService* const local;  // the same service if it is the server's own store, or null
   RequestLog log;
   host::Deadlines deadlines;
   LoopCounters counters;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/kv/local_service.h"
 #include "common/os/process/this_thread.h"
 #include "common/wire/fields.h"
 #include "phase2_rpc/kv_methods.h"
@@ -134,7 +135,8 @@ void serve_one(Dispatcher& dispatcher, Verb verb, Service& service, Where where,
     if (const Origin& origin = context.metadata.origin; command.origin != origin) {
       command.origin = origin;
     }
-    if (ReplyView reply; service.try_now(command, reply)) {
+    if (LocalService* const local = service.local()) {
+      const ReplyView reply = local->execute(command);
       answer(at_once, reply);
       if (reply.value.size() > kept_bytes_max) {
         service.begin();  // it frees the reply

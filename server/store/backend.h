@@ -40,8 +40,9 @@ struct Backend {
       const auto used = [this] { return single ? single->used_bytes() : sharded->used_bytes(); };
       evictor = std::make_unique<Evictor>(*service, memory_max, used, guard.get());
     }
-    once = std::make_unique<Deduplicator>(evictor ? *evictor : *service,
-                                          Deduplicator::Options{.seed = ~seed});
+    once = std::make_unique<Deduplicator>(
+        evictor ? *evictor : *service,
+        Deduplicator::Options{.seed = ~seed, .is_shared = shards > 1});
   }
 
   Backend(const Backend&) = delete;
@@ -62,7 +63,7 @@ struct Backend {
   std::unique_ptr<host::MemoryGuard> guard;
   std::unique_ptr<Store> single;
   std::unique_ptr<ShardedStore> sharded;
-  std::unique_ptr<Service> service;
+  std::unique_ptr<LocalService> service;
   std::unique_ptr<Evictor> evictor;    // null: a full store refuses writes
   std::unique_ptr<Deduplicator> once;  // the front door calls this one
 };

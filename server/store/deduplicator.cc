@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "common/core/check.h"
+#include "common/core/hash.h"
 #include "common/kv/request_hash.h"
 
 namespace kv {
@@ -16,12 +16,48 @@ bool is_final(Status status) {
   return status != Status::aborted && status != Status::unavailable;
 }
 
-/// The sequence is hashed as data. As a part of the seed, it could cancel a difference in a name.
-XXH128_hash_t wide_hash_of(const Origin& origin, std::uint64_t seed) {
-  const XXH128_hash_t name =
-      XXH3_128bits_withSeed(origin.client.data(), origin.client.size(), seed);
-  const std::array<std::uint64_t, 3> id{name.low64, name.high64, origin.sequence};
-  return XXH3_128bits_withSeed(id.data(), sizeof id, seed);
+/// So many consecutive numbers of a client share a shard, and one cache line of its buckets.
+constexpr std::uint32_t neighbours = 16;
+
+/// Hashes IDs. The ID of a neighbour of the last one takes almost no work. The last client's name
+/// must stay valid.
+class IdHasher {
+ public:
+  explicit IdHasher(std::uint64_t seed) : seed_(seed) {}
+
+  IdHash operator()(ByteView client, std::uint64_t sequence) {
+    if (sequence / neighbours != group_ || client != client_) {
+      hash_group(client, sequence / neighbours);
+    }
+    const auto place = static_cast<std::uint32_t>(sequence % neighbours);
+    return {.tag = hash_.low64 ^ place, .bucket = static_cast<std::uint32_t>(hash_.high64) ^ place};
+  }
+
+ private:
+  /// The number is hashed as data. As a part of the seed, it could cancel a difference in a name.
+  [[gnu::noinline, gnu::flatten]] void hash_group(ByteView client, std::uint64_t group) {
+    const XXH128_hash_t name = XXH3_128bits_withSeed(client.data(), client.size(), seed_);
+    const std::array<std::uint64_t, 3> id{name.low64, name.high64, group};
+    hash_ = XXH3_128bits_withSeed(id.data(), sizeof id, seed_);
+    client_ = client;
+    group_ = group;
+  }
+
+  const std::uint64_t seed_;
+  ByteView client_;
+  std::uint64_t group_ = UINT64_MAX;  // no ID is in this one
+  XXH128_hash_t hash_{};
+};
+
+[[gnu::flatten]] std::uint32_t hash_of_put(ByteView key, ByteView value) {
+  return static_cast<std::uint32_t>(hash_of(key, hash_of(value)));
+}
+
+/// Tells a retry from another write with the same ID. A put has the same hash on both ways.
+std::uint32_t hash_of_write(const Command& command) {
+  return command.verb == Verb::put && command.lives_ms == 0
+             ? hash_of_put(command.key, command.value)
+             : static_cast<std::uint32_t>(request_hash(command));
 }
 
 }  // namespace
@@ -48,8 +84,46 @@ class Deduplicator::RunningWrite {
   const IdHash id_;
 };
 
-Deduplicator::Deduplicator(Service& inner, Options options) : inner_(inner), seed_(options.seed) {
-  check(inner.is_local());
+/// Lets a put with an ID pass only if the ID is new, and remembers it as `ok`.
+///
+/// The store calls this under the lock of the put's key, and writes before it releases that lock.
+/// So a client whose retry gets `ok` meanwhile can't read the old value. Nobody takes these two
+/// locks in the other order.
+class Deduplicator::NewIds final : public PlainAnswers {
+ public:
+  NewIds(Deduplicator& home, PlainAnswers& answers)
+      : home_(home), answers_(answers), hasher_(home.seed_) {}
+
+  bool add(const PlainRequest& request, const std::optional<ByteView>& found,
+           std::uint32_t flags) override {
+    return request.gets || request.client.empty() ? answers_.add(request, found, flags)
+                                                  : add_put(request);
+  }
+
+ private:
+  /// Clang can't follow a lock that depends on a condition.
+  [[gnu::noinline]] bool add_put(const PlainRequest& put) QUINTET_LOCKS_UNCHECKED {
+    const IdHash id = hasher_(put.client, put.sequence);
+    const WriteResult result{.request = hash_of_put(put.key, put.value)};
+    Shard& shard = home_.shard_of(id);
+    using Lock = std::unique_lock<std::mutex>;
+    const Lock lock = home_.is_shared_ ? Lock{shard.mutex} : Lock{};
+    if (WriteResult first; shard.table.find(id, first) ||
+                           (!shard.running.empty() && std::ranges::contains(shard.running, id)) ||
+                           !answers_.add(put, std::nullopt, 0)) {
+      return false;
+    }
+    shard.table.add(id, result);
+    return true;
+  }
+
+  Deduplicator& home_;
+  PlainAnswers& answers_;
+  IdHasher hasher_;
+};
+
+Deduplicator::Deduplicator(LocalService& inner, Options options)
+    : inner_(inner), seed_(options.seed), is_shared_(options.is_shared) {
   while (shards_.size() < shards) {
     shards_.push_back(std::make_unique<Shard>(options.entries_max / shards));
   }
@@ -59,27 +133,31 @@ void Deduplicator::submit(const Command& command, Done done) {
   if (!needs_entry(command)) {
     return inner_.submit(command, std::move(done));
   }
-  ReplyView reply;
-  write_once(command, reply);
-  done(Reply::copy_of(reply));
+  done(Reply::copy_of(write_once(command)));
 }
 
-/// Always returns true, as try_now() does.
-[[gnu::noinline, gnu::flatten]] bool Deduplicator::write_once(const Command& command,
-                                                              ReplyView& reply) {
-  const XXH128_hash_t hash = wide_hash_of(command.origin, seed_);
-  Shard& shard = *shards_[(hash.high64 >> 32) % shards];
-  const IdHash id{.low = hash.low64, .high = static_cast<std::uint32_t>(hash.high64)};
-  const bool is_repetition = admit(shard, id, command, reply);
+std::size_t Deduplicator::execute_plain(std::span<const PlainRequest> requests,
+                                        PlainAnswers& answers) {
+  if (std::ranges::all_of(requests, [](const PlainRequest& each) { return each.client.empty(); })) {
+    return inner_.execute_plain(requests, answers);
+  }
+  NewIds new_ids{*this, answers};
+  return inner_.execute_plain(requests, new_ids);
+}
+
+[[gnu::noinline, gnu::flatten]] ReplyView Deduplicator::write_once(const Command& command) {
+  const IdHash id = IdHasher{seed_}(command.origin.client, command.origin.sequence);
+  ReplyView reply;
+  const bool is_repetition = admit(shard_of(id), id, command, reply);
   if (is_repetition && repetition_observer_) {
     repetition_observer_(command.origin);
   }
-  return true;
+  return reply;
 }
 
 /// Executes the write unless its ID is known. Returns true if it is a repetition.
 bool Deduplicator::admit(Shard& shard, IdHash id, const Command& command, ReplyView& reply) {
-  const std::uint64_t request = request_hash(command);
+  const std::uint32_t request = hash_of_write(command);
   MutexLock lock{shard.mutex};
   while (std::ranges::contains(shard.running, id)) {
     shard.write_ended.wait(lock);
@@ -96,7 +174,7 @@ bool Deduplicator::admit(Shard& shard, IdHash id, const Command& command, ReplyV
   }
   {
     const RunningWrite running{shard, lock, id};
-    check(inner_.try_now(command, reply));
+    reply = inner_.execute(command);
   }
   if (is_final(reply.status)) {
     shard.table.add(id, {request, reply.revision, reply.status, number_of(shard, reply.why)});

@@ -1,15 +1,15 @@
 // Executes each write with an ID once, however often its request arrives.
 //
-// It stands in front of a local Service, which ignores IDs. The first write with an ID goes
+// It stands in front of a LocalService, which ignores IDs. The first write with an ID goes
 // through, and a retry gets the same status, reason and revision. A read is executed each time, and
 // leaves nothing here. A replica needs no Deduplicator: it has sessions, which survive a crash.
 //
-// It remembers about the latest million writes, in 40 MiB, and never refuses a new ID. A retry that
-// comes after its write was forgotten is executed again. At the highest rate of the front door,
-// that takes less than a second; at normal rates it takes minutes.
+// It remembers about the latest million writes, in 20 to 28 MiB, and never refuses a new ID. A
+// retry that comes after its write was forgotten is executed again. At the highest rate of the
+// front door, that takes less than a second; at normal rates it takes minutes.
 //
-// An ID is known by 100 bits of a hash with a random seed. So a new ID is mistaken for a remembered
-// one with a probability of 2^-80: at ten million writes a second, once in three billion years.
+// An ID is known by 84 bits of a hash with a random seed. So a new ID is mistaken for a remembered
+// one with a probability of 2^-64: at ten million writes a second, once in 58,000 years.
 // Even then the client gets an error, unless both requests are the same too.
 #pragma once
 
@@ -23,7 +23,7 @@
 
 #include "common/core/mutex.h"
 #include "common/kv/command.h"
-#include "common/kv/service.h"
+#include "common/kv/local_service.h"
 #include "server/store/id_table.h"
 
 namespace kv {
@@ -31,7 +31,7 @@ namespace kv {
 /// The class is as thread-safe as the inner service. IDs are divided into shards with one lock
 /// each. A write runs without that lock, so only its own retries wait here for its result.
 /// Other commands pass without a lock.
-class Deduplicator final : public Service {
+class Deduplicator final : public LocalService {
  public:
   static constexpr std::size_t shards = 16;  // each has an equal share of the entries
 
@@ -39,11 +39,12 @@ class Deduplicator final : public Service {
     std::size_t entries_max = shards * IdTable::capacity_max;  // or a lower power of two
     /// This seeds the hash of IDs. Draw it at random, so that clients can't choose colliding IDs.
     std::uint64_t seed = 0;
+    bool is_shared = true;  // false: only one thread uses this, so the short way takes no lock
   };
 
-  explicit Deduplicator(Service& inner) : Deduplicator(inner, Options{}) {}
-  /// `inner` must be local, and must outlive this.
-  Deduplicator(Service& inner, Options options);
+  explicit Deduplicator(LocalService& inner) : Deduplicator(inner, Options{}) {}
+  /// `inner` must outlive this.
+  Deduplicator(LocalService& inner, Options options);
 
   /// `observer` is called for each request that is not executed because its ID is known, on that
   /// request's thread. Call this before the first command.
@@ -57,17 +58,22 @@ class Deduplicator final : public Service {
   /// - aborted, unavailable: certainly not executed, so a retry is executed.
   ///
   /// The reply is bad_request if the ID belonged to another write.
-  bool try_now(const Command& command, ReplyView& reply) override {
-    return needs_entry(command) ? write_once(command, reply) : inner_.try_now(command, reply);
+  ReplyView execute(const Command& command) override {
+    return needs_entry(command) ? write_once(command) : inner_.execute(command);
   }
   void submit(const Command& command, Done done) override;
+  /// Remembers the ID of each put. It stops before an ID that it knows, which execute() handles.
+  std::size_t execute_plain(std::span<const PlainRequest> requests, PlainAnswers& answers) override;
 
   void begin() override { inner_.begin(); }
   ChangeFeed* feed() override { return inner_.feed(); }
-  bool is_local() const override { return true; }
-  Store* near_store() override { return inner_.near_store(); }
-  Shards* near_shards() override { return inner_.near_shards(); }
-  Alone run_alone(const Work& work) override { return inner_.run_alone(work); }
+  bool wants_pipelines() const override { return inner_.wants_pipelines(); }
+  std::size_t try_requests(ByteView requests, Bytes& answers) override {
+    return inner_.try_requests(requests, answers);
+  }
+  Alone run_alone(const Work& work, const Reach& reach) override {
+    return inner_.run_alone(work, reach);
+  }
   bool healthy() const override { return inner_.healthy(); }
 
   std::size_t entries() const;
@@ -88,17 +94,20 @@ class Deduplicator final : public Service {
     std::deque<std::string> reasons QUINTET_GUARDED_BY(mutex) = {""};
   };
 
+  class NewIds;
   class RunningWrite;
 
   static bool needs_entry(const Command& command) {
     return !command.origin.client.empty() && changes_something(command.verb);
   }
-  bool write_once(const Command& command, ReplyView& reply);
+  Shard& shard_of(IdHash id) const { return *shards_[id.bucket / IdTable::capacity_max % shards]; }
+  ReplyView write_once(const Command& command);
   bool admit(Shard& shard, IdHash id, const Command& command, ReplyView& reply);
   static std::uint8_t number_of(Shard& shard, std::string_view why) QUINTET_REQUIRES(shard.mutex);
 
-  Service& inner_;
+  LocalService& inner_;
   const std::uint64_t seed_;
+  const bool is_shared_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::function<void(const Origin&)> repetition_observer_;
 };

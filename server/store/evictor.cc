@@ -17,6 +17,8 @@ namespace {
 constexpr std::uint64_t evicted_share = 16;
 /// An eviction chooses among at least this many keys. A short page might hold only keys in use.
 constexpr std::uint64_t keys_min = 16;
+/// Plain puts share one eviction until they have so many bytes.
+constexpr std::uint64_t shared_eviction_bytes = 1024;
 
 /// Notes which keys are read, and how many bytes they have.
 class TouchedItems final : public Items {
@@ -95,36 +97,70 @@ void Evictor::begin() {
   }
 }
 
-void Evictor::submit(const Command& command, Done done) {
-  ReplyView reply;
-  try_now(command, reply);
-  done(Reply::copy_of(reply));
-}
-
-bool Evictor::try_now(const Command& command, ReplyView& reply) {
+ReplyView Evictor::execute(const Command& command) {
   touch(command);
   const bool may_grow = changes_something(command.verb) && command.verb != Verb::erase &&
                         command.verb != Verb::expire;
   const std::uint64_t bytes = may_grow ? bytes_of(command) : 0;
   if (bytes > bytes_max_ / 2) {  // one item would empty the cache
-    reply = ReplyView::failure(Status::unavailable, FailureReason::store_is_full);
-    return true;
+    return ReplyView::failure(Status::unavailable, FailureReason::store_is_full);
   }
   if (may_grow) {
     evict_for(bytes);
   }
   const std::uint64_t used_before = may_grow ? used_bytes_() : 0;
-  check(inner_.try_now(command, reply));
+  const ReplyView reply = inner_.execute(command);
   age_by(bytes + reply.value.size(), may_grow ? growth_since(used_before) : 0);
-  return true;
+  return reply;
+}
+
+/// Notes the use of each key on the short way.
+class Evictor::Uses final : public PlainAnswers {
+ public:
+  Uses(Evictor& cache, PlainAnswers& answers) : cache_(cache), answers_(answers) {}
+
+  bool add(const PlainRequest& request, const std::optional<ByteView>& found,
+           std::uint32_t flags) override {
+    cache_.ages_.touch(request.key);
+    cache_.age_by(found.value_or("").size(), 0);
+    return answers_.add(request, found, flags);
+  }
+
+ private:
+  Evictor& cache_;
+  PlainAnswers& answers_;
+};
+
+std::size_t Evictor::execute_plain(std::span<const PlainRequest> requests, PlainAnswers& answers) {
+  Uses uses{*this, answers};
+  std::size_t done = 0;
+  for (std::size_t end = 0; done == end && end < requests.size();) {
+    std::uint64_t bytes = 0;
+    for (; end < requests.size() && bytes < shared_eviction_bytes; ++end) {
+      bytes += requests[end].gets ? 0 : requests[end].key.size() + requests[end].value.size();
+    }
+    if (bytes > bytes_max_ / 4) {  // execute() decides whether it fits
+      break;
+    }
+    if (bytes > 0) {
+      evict_for(bytes);
+    }
+    const std::uint64_t used_before = used_bytes_();
+    done += inner_.execute_plain(requests.subspan(done, end - done), uses);
+    age_by(bytes, bytes > 0 ? growth_since(used_before) : 0);
+  }
+  return done;
 }
 
 /// The size of the changes is not known in advance, so this evicts afterwards.
-Service::Alone Evictor::run_alone(const Work& work) {
+LocalService::Alone Evictor::run_alone(const Work& work, const Reach& reach) {
+  if (!reach.may_lock_all) {
+    return Alone::declined;
+  }
   std::uint64_t bytes = 0;
   std::uint64_t read_bytes = 0;
   const std::uint64_t used_before = used_bytes_();
-  const Alone result = inner_.run_alone([&](Items& items, Basis basis, Changes& changes) {
+  const Work watched = [&](Items& items, Basis basis, Changes& changes) {
     TouchedItems touched{items, ages_};
     basis.script_bytes_max = script_bytes_max_for(bytes_max_);
     work(touched, basis, changes);
@@ -138,7 +174,8 @@ Service::Alone Evictor::run_alone(const Work& work) {
     if (bytes > bytes_max_ / 2) {
       changes = {};
     }
-  });
+  };
+  const Alone result = inner_.run_alone(watched, {.may_lock_all = true});
   if (bytes > bytes_max_ / 2) {
     return Alone::store_is_full;
   }
@@ -211,7 +248,7 @@ bool Evictor::evict_some() {
     }
     count = keys.size();
   };
-  check(inner_.run_alone(evict) == Alone::done);
+  check(inner_.run_alone(evict, {.may_lock_all = true}) == Alone::done);
   scan_position_ = from;
   evicted_ += count;
   return count > 0;

@@ -8,18 +8,18 @@
 #include <utility>
 
 #include "common/core/mutex.h"
-#include "common/kv/service.h"
+#include "common/kv/local_service.h"
 #include "server/store/key_ages.h"
 #include "server/store/memory_guard.h"
 
 namespace kv {
 
 /// It may be used from as many threads at once as the inner service.
-class Evictor final : public Service {
+class Evictor final : public LocalService {
  public:
-  /// `inner` must be local, and must outlive this object. `used_bytes` returns its size. With a
+  /// `inner` must outlive this object. `used_bytes` returns its size. With a
   /// `guard`, it also evicts while memory is short.
-  Evictor(Service& inner, std::uint64_t bytes_max, std::function<std::uint64_t()> used_bytes,
+  Evictor(LocalService& inner, std::uint64_t bytes_max, std::function<std::uint64_t()> used_bytes,
           host::MemoryGuard* guard = nullptr)
       : inner_(inner),
         guard_(guard),
@@ -27,16 +27,17 @@ class Evictor final : public Service {
         used_bytes_(std::move(used_bytes)),
         ages_(bytes_max) {}
 
-  void submit(const Command& command, Done done) override;
-  bool try_now(const Command& command, ReplyView& reply) override;
-  Alone run_alone(const Work& work) override;
+  ReplyView execute(const Command& command) override;
+  std::size_t execute_plain(std::span<const PlainRequest> requests, PlainAnswers& answers) override;
+  Alone run_alone(const Work& work, const Reach& reach) override;
   void begin() override;
   ChangeFeed* feed() override { return inner_.feed(); }
-  bool is_local() const override { return true; }
   bool healthy() const override { return true; }
   std::uint64_t evicted() const { return evicted_; }
 
  private:
+  class Uses;
+
   void touch(const Command& command);
   void age_by(std::uint64_t handled_bytes, std::uint64_t grown_bytes);
   std::uint64_t growth_since(std::uint64_t used_before) const;
@@ -44,7 +45,7 @@ class Evictor final : public Service {
   bool has_memory_for(std::uint64_t bytes) const;
   bool evict_some() QUINTET_REQUIRES(evicting_);
 
-  Service& inner_;
+  LocalService& inner_;
   host::MemoryGuard* const guard_;
   const std::uint64_t bytes_max_;
   const std::function<std::uint64_t()> used_bytes_;

@@ -5,11 +5,10 @@
 // write, and each write has the distance to the previous one of its bucket. A search follows that
 // chain until it leaves the ring. So forgetting a write takes no work.
 //
-// A write takes 32 bytes in the ring, and 8 to 16 bytes of buckets. Both grow with the number of
-// writes, and an empty table has neither.
+// A write takes 16 bytes in the ring, and 4 bytes of buckets. Few replies have a revision, so
+// revisions have a ring of their own. The pages of a ring take memory only once they are written.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -19,16 +18,16 @@
 
 namespace kv {
 
-/// 96 bits of the hash of an ID. The table takes IDs with equal hashes for the same ID.
+/// The hash of an ID. The table takes IDs with equal tags in one bucket for the same ID.
 struct IdHash {
-  std::uint64_t low = 0;
-  std::uint32_t high = 0;
+  std::uint64_t tag = 0;
+  std::uint32_t bucket = 0;
 
   bool operator==(const IdHash&) const = default;
 };
 
 struct WriteResult {
-  std::uint64_t request = 0;  // request_hash()
+  std::uint32_t request = 0;  // a hash of the write
   Revision revision = 0;
   Status status = Status::ok;
   std::uint8_t reason = 0;  // the owner's number for Reply::why
@@ -47,39 +46,38 @@ class IdTable {
   void add(IdHash id, const WriteResult& result);
 
   std::size_t size() const { return size_; }
-  std::size_t memory_bytes() const;
+  std::size_t memory_bytes() const {
+    return size_ * sizeof(Entry) + buckets_.size() * sizeof(Bucket);
+  }
 
  private:
   struct Entry {
-    std::uint64_t id_low;
-    std::uint64_t request;
-    Revision revision;
-    std::uint32_t id_high;
+    std::uint64_t tag;
+    std::uint32_t request;
     std::uint16_t distance;  // 0: the chain ends here
-    Status status;
+    Status status : 7;
+    bool has_revision : 1;
     std::uint8_t reason;
   };
-  static_assert(sizeof(Entry) == 32);
+  static_assert(sizeof(Entry) == 16);
 
+  static constexpr std::uint32_t position_mask = 0xfffff;
   struct Bucket {
-    std::uint32_t newest = 0;
+    std::uint32_t newest : 20 = 0;
     /// Each write of the chain sets one bit. So a search for a new ID rarely reads the ring.
-    std::uint32_t filter = 0;
+    std::uint32_t filter : 12 = 0;
   };
 
-  static constexpr std::size_t chunk_entries = 128;
-  using Chunk = std::array<Entry, chunk_entries>;
+  /// Positions count the writes, and wrap around. The newest write has the age 0.
+  std::uint32_t age_of(std::uint32_t position) const {
+    return (end_ - 1 - position) & position_mask;
+  }
 
-  /// Positions count the writes, and wrap around.
-  bool has(std::uint32_t position) const { return end_ - 1 - position < size_; }
-  Entry& at(std::uint32_t position) const;
-  void grow();
-  void link(std::uint32_t position);
-
-  const std::size_t capacity_;
-  std::vector<std::unique_ptr<Chunk>> ring_;
-  std::vector<Bucket> buckets_;
-  std::uint32_t end_ = 0;  // the position of the next write
+  const std::size_t mask_;
+  const std::unique_ptr<Entry[]> ring_;
+  const std::unique_ptr<Revision[]> revisions_;
+  std::vector<Bucket> buckets_;  // empty until the first write
+  std::uint32_t end_ = 0;        // the position of the next write
   std::uint32_t size_ = 0;
 };
 

@@ -26,10 +26,14 @@ ChangeFeed* StoreService::feed() {
   return &*feed_;
 }
 
-void StoreService::begin() {
+void StoreService::follow_guard() {
   if (guard_ != nullptr) {
     store_.set_memory_max(guard_->limit_at(store_.used_bytes()));
   }
+}
+
+void StoreService::begin() {
+  follow_guard();
   if (feed_) {
     store_.take_changes(batches_);
     feed_->add(batches_);
@@ -40,6 +44,17 @@ void ShardedStoreService::follow_guard() {
   if (guard_ != nullptr) {
     store_.set_memory_max(guard_->limit_at(store_.used_bytes()));
   }
+}
+
+LocalService::Alone ShardedStoreService::run_alone(const Work& work, const Reach& reach) {
+  if (reach.only_key) {
+    store_.with_store_of(*reach.only_key, [&work](Store& store) { store.run_alone(work); });
+  } else if (reach.may_lock_all) {
+    store_.run_alone(work);
+  } else {
+    return Alone::declined;
+  }
+  return Alone::done;
 }
 
 ChangeFeed* ShardedStoreService::feed() {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "common/kv/service.h"
+#include "common/kv/local_service.h"
 #include "common/os/clock.h"
 #include "common/store/changes/change_feed.h"
 #include "common/store/sharded_store.h"
@@ -19,11 +19,11 @@ namespace kv {
 /// The epoch of a store that starts now.
 LocalEpoch epoch_of_now();
 
-/// Serves one event loop. It needs no lock, and reuses one Reply.
-class StoreService final : public Service {
+/// Serves one event loop. It needs no lock.
+class StoreService final : public LocalService {
  public:
   /// Gives the store its clock and its memory limit. 0 means no limit. A `guard` adjusts that
-  /// limit in begin(), and must outlive this.
+  /// limit, and must outlive this.
   explicit StoreService(Store& store, std::uint64_t memory_max = 0,
                         std::uint64_t history_bytes = history_bytes_default,
                         host::MemoryGuard* guard = nullptr)
@@ -33,37 +33,35 @@ class StoreService final : public Service {
     store.set_memory_max(memory_max);
   }
 
-  void submit(const Command& command, Done done) override {
-    store_.apply(command, reply_);
-    done(reply_);
+  ReplyView execute(const Command& command) override { return store_.apply(command); }
+  std::size_t execute_plain(std::span<const PlainRequest> requests,
+                            PlainAnswers& answers) override {
+    follow_guard();
+    return store_.try_plain(requests, answers);
   }
-  bool try_now(const Command& command, ReplyView& reply) override {
-    reply = store_.apply(command);
-    return true;
-  }
-  bool is_local() const override { return true; }
-  Alone run_alone(const Work& work) override {
+  bool wants_pipelines() const override { return true; }
+  Alone run_alone(const Work& work, const Reach& /*reach*/) override {
     store_.run_alone(work);
     return Alone::done;
   }
   /// Passes the changes of this iteration of the event loop to the feed.
   void begin() override;
   ChangeFeed* feed() override;
-  Store* near_store() override { return &store_; }
   /// If there is a memory limit, call this only on the loop's thread.
   bool healthy() const override { return !store_.is_full(); }
 
  private:
+  void follow_guard();
+
   Store& store_;
   host::MemoryGuard* const guard_;
   const std::uint64_t history_bytes_;
-  Reply reply_;
   std::optional<ChangeFeed> feed_;
   std::vector<ChangeBatch> batches_;
 };
 
 /// Serves any number of event loops.
-class ShardedStoreService final : public Service {
+class ShardedStoreService final : public LocalService {
  public:
   explicit ShardedStoreService(ShardedStore& store, std::uint64_t memory_max = 0,
                                std::uint64_t history_bytes = history_bytes_default,
@@ -78,21 +76,21 @@ class ShardedStoreService final : public Service {
     done(apply(command));
     free_long_reply();
   }
-  bool try_now(const Command& command, ReplyView& reply) override {
-    reply = apply(command);
-    return true;
+  ReplyView execute(const Command& command) override { return apply(command); }
+  std::size_t execute_plain(std::span<const PlainRequest> requests,
+                            PlainAnswers& answers) override {
+    follow_guard();
+    return store_.try_plain(requests, answers);
   }
-  bool is_local() const override { return true; }
-  Alone run_alone(const Work& work) override {
-    store_.run_alone(work);
-    return Alone::done;
+  std::size_t try_requests(ByteView requests, Bytes& answers) override {
+    return store_.try_requests(requests, answers);
   }
+  Alone run_alone(const Work& work, const Reach& reach) override;
   void begin() override {
     free_long_reply();
     follow_guard();
   }
   ChangeFeed* feed() override;
-  Shards* near_shards() override { return &store_; }
   bool healthy() const override { return !store_.is_full(); }
 
  private:

@@ -114,14 +114,9 @@ std::pair<std::string, std::string> halves(const std::string& line, std::string_
 
 // --- a world to talk to --------------------------------------------------------------------------
 
-class MapService final : public Service {
+class MapService final : public LocalService {
  public:
-  void submit(const Command& command, Done done) override { done(apply(command)); }
-  bool try_now(const Command& command, ReplyView& reply) override {
-    reply = last_ = apply(command);
-    return true;
-  }
-  bool is_local() const override { return true; }
+  ReplyView execute(const Command& command) override { return last_ = apply(command); }
   bool healthy() const override { return true; }
 
   std::map<std::string, std::string> values;

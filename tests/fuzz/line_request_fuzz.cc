@@ -1,11 +1,12 @@
 // A request line. Any bytes are a request that can be written again as it was read, or have a
 // reason why not. The answer is one line that a client can read.
+#include <array>
 #include <cstddef>
 #include <cstdint>
 
 #include "common/core/check.h"
 #include "common/wire/text/line.h"
-#include "common/wire/text/line_ahead.h"
+#include "common/wire/text/plain_line.h"
 
 namespace kv::wire {
 namespace {
@@ -48,28 +49,27 @@ void check_answers(const Command& command, ByteView text) {
   }
 }
 
-/// Complete lines at the start of a stream are read as if each had come alone.
-void check_look_ahead(ByteView stream) {
-  LinesAhead ahead;
-  look_ahead(stream, 0, ahead);
-  LineRequest reused = full();
-  for (std::size_t i = 0; i < ahead.count; ++i) {
-    ByteView line = stream.substr(0, ahead.lines[i].bytes - 1);
-    check(stream[line.size()] == '\n' && line.find('\n') == ByteView::npos);
-    if (line.ends_with('\r')) {
-      line.remove_suffix(1);
-    }
-    parse_line_ahead(line, ahead.lines[i], reused);
+/// Plain lines at the start of a stream are read as if each had come alone.
+void check_plain_lines(ByteView stream) {
+  std::array<PlainRequest, plain_requests_max> requests;
+  for (const PlainRequest& plain : std::span{requests}.first(read_plain_lines(stream, requests))) {
+    check(stream.find('\n') == plain.bytes - 1);
     LineRequest alone;
-    parse_line(line, alone);
-    check(reused.kind == alone.kind && reused.command == alone.command && reused.why == alone.why);
-    stream.remove_prefix(ahead.lines[i].bytes);
+    parse_line(without_line_end(stream.substr(0, plain.bytes)), alone);
+    check(alone.kind == LineRequest::Kind::command);
+    check(alone.command == Command{.verb = plain.gets ? Verb::get : Verb::put,
+                                   .origin = {Bytes{plain.client}, plain.sequence},
+                                   .key = Bytes{plain.key},
+                                   .value = Bytes{plain.value}});
+    Bytes answer;
+    append_line_answer(answer, alone.command.origin, Verb::put, {});
+    check(answer == Bytes{plain.id_text} + "OK\n");
+    stream.remove_prefix(plain.bytes);
   }
-  check(ahead.count == LinesAhead::lines_max || stream.find('\n') == ByteView::npos);
 }
 
 void run(ByteView line) {
-  check_look_ahead(line);
+  check_plain_lines(line);
   LineRequest request;
   parse_line(line, request);
   LineRequest reused = full();

@@ -9,6 +9,7 @@
 #include "common/core/check.h"
 #include "common/core/random.h"
 #include "common/dialects/line/line_conversation.h"
+#include "tests/near_store.h"
 
 namespace kv::sockets {
 namespace {
@@ -94,21 +95,21 @@ struct Shop final : dialects::LineOwner {
 
   Random random;
   Store store;
+  NearStore service{store};
   bool near = false;
   std::size_t let_through = 0;
   dialects::LineConversation session;
   dialects::LineConversation::Scratch scratch;
   Bytes out;
 
-  Store* near_store() override { return near ? &store : nullptr; }
-  dialects::LookAhead::Shortcut shortcut() override {
+  ShortWay short_way() override {
     let_through = 1 + random.below(5);
-    return {.open = near && !random.chance(0.2),
+    return {.store = near && !random.chance(0.2) ? &service : nullptr,
             .requests_more = let_through - 1,
             .answer_bytes = out.size() + random.below(100)};
   }
-  void served(const dialects::LookAhead::Served& served) override {
-    check(served.gets + served.puts <= let_through);
+  void served(std::span<const PlainRequest> requests) override {
+    check(requests.size() <= let_through);
   }
   bool may_continue() override { return true; }
   void submit(std::uint64_t number, Command& command) override {

@@ -52,20 +52,14 @@ struct World {
     return {.servers = {server.address()}, .drive = RpcClient::Drive::caller};
   }
 
-  struct Counting : Service {
+  struct Counting : LocalService {
     explicit Counting(ShardedStore& its_store) : store(its_store) {}
-    void submit(const Command& command, Done done) override { done(apply(command)); }
-    bool try_now(const Command& command, ReplyView& reply) override {
-      reply = apply(command);
-      return true;
-    }
-    const Reply& apply(const Command& command) {
+    ReplyView execute(const Command& command) override {
       static thread_local Reply reply;
       store.apply(command, reply);
       ++executed;
       return reply;
     }
-    bool is_local() const override { return true; }
     bool healthy() const override { return true; }
 
     ShardedStore& store;

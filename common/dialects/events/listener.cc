@@ -246,7 +246,7 @@ Conversation::Listening Listener::resume(wire::RespWriter& out, Owner& owner) {
 bool Listener::read(Owner& owner) {
   Request& request = *change_;
   Service& service = owner.runner().service();
-  if (service.is_local()) {
+  if (service.local() != nullptr) {
     return true;
   }
   if (!request.barrier) {

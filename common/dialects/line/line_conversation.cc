@@ -12,8 +12,7 @@ LineConversation::State LineConversation::feed(ByteView bytes, Instant now, Scra
   if (ending_ != Ending::none) {
     return State::finished;
   }
-  const Turn turn{.request = scratch.request, .ahead = scratch.ahead, .out = out, .owner = owner};
-  turn.ahead.begin(owner.near_store());  // extension: a faster way for lines without an ID
+  const Turn turn{.request = scratch.request, .plain = scratch.plain, .out = out, .owner = owner};
   fed_at_ = now;
 
   input_.add(bytes);
@@ -143,20 +142,7 @@ inline LineConversation::Stop LineConversation::serve_next(const Turn& turn) {
   if (dialect_ == wire::Dialect::legacy) {
     return serve_legacy_frame(turn);  // the clients of the original course
   }
-  return turn.ahead.has_plain_line(input_) ? serve_plain_lines(turn) : serve_line(turn);
-}
-
-inline LineConversation::Stop LineConversation::serve_plain_lines(const Turn& turn) {
-  if (turn.ahead.may_take_shortcut() && queue_.empty() && batch_ == nullptr) {
-    const LookAhead::Served served = turn.ahead.serve(turn.owner.shortcut(), input_, turn.out);
-    if (const std::size_t count = served.gets + served.puts; count > 0) {
-      next_number_ += count;
-      turn.owner.served(served);
-      return keep_going;
-    }
-  }
-  const ByteView line{input_.unread().data(), turn.ahead.parse_next(turn.request)};
-  return serve_parsed(wire::without_line_end(line), line.size(), turn);
+  return serve_plain_lines(turn) ? keep_going : serve_line(turn);
 }
 
 inline bool LineConversation::belongs_to_batch(const wire::LineRequest& request) const {

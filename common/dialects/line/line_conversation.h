@@ -4,11 +4,13 @@
 // Begin with line_conversation.cc. phase1_sockets/README.md follows a request through it.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <type_traits>
 
@@ -18,7 +20,6 @@
 #include "common/dialects/line/answer_queue.h"
 #include "common/dialects/line/line_buffer.h"
 #include "common/dialects/line/line_owner.h"
-#include "common/dialects/line/look_ahead.h"
 #include "common/dialects/line/open_batch.h"
 #include "common/kv/command.h"
 #include "common/wire/text/legacy.h"
@@ -43,7 +44,7 @@ class LineConversation {
   /// Buffers for parsing. All conversations of a thread may share them.
   struct Scratch {
     wire::LineRequest request;
-    LookAhead ahead;
+    std::array<PlainRequest, plain_requests_max> plain;
   };
 
   explicit LineConversation(std::size_t answer_bytes_wanted = 1024 * 1024)
@@ -96,7 +97,7 @@ class LineConversation {
   /// The arguments of one feed().
   struct Turn {
     wire::LineRequest& request;
-    LookAhead& ahead;
+    std::span<PlainRequest> plain;
     Bytes& out;
     LineOwner& owner;
   };
@@ -116,12 +117,14 @@ class LineConversation {
   Stop finish(Ending ending);
 
   Stop serve_next(const Turn& turn);
-  Stop serve_plain_lines(const Turn& turn);
   bool belongs_to_batch(const wire::LineRequest& request) const;
   Stop wait_or_serve_batch(ByteView text, std::size_t bytes, const Turn& turn);
   void append_answer(Bytes& out, const Command& command, const ReplyView& reply) const;
   void answer_at_once(Bytes&& answer, Bytes& out);
   void answer_in_order(std::uint64_t number, const ReplyView& reply, Bytes& out);
+
+  // line_plain.cc
+  bool serve_plain_lines(const Turn& turn);
 
   // line_legacy.cc
   bool decide_dialect();
@@ -145,6 +148,7 @@ class LineConversation {
   Instant fed_at_{};
   Ending ending_ = Ending::none;
   bool input_ended_ = false;
+  std::uint8_t look_ahead_ = plain_requests_max;  // plain lines to parse at once
 
   wire::Dialect dialect_ = wire::Dialect::undecided;
   const PasswordCheck* password_ = nullptr;  // null after the client has given it

@@ -4,9 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 
-#include "common/dialects/line/look_ahead.h"
 #include "common/kv/command.h"
+#include "common/kv/local_service.h"
 
 namespace kv::dialects {
 
@@ -19,14 +20,18 @@ class LineOwner {
   /// Reports an invalid request of this length. It has its ERROR already.
   virtual void malformed(std::size_t bytes) = 0;
 
-  // These are for the LookAhead.
+  // These are for the short way (line_plain.cc).
 
-  /// Returns the store if only this thread uses it.
-  virtual Store* near_store() { return nullptr; }
-  /// The conversation asks only if there is a near store.
-  virtual LookAhead::Shortcut shortcut() { return {}; }
-  /// So many requests took the shortcut, and have their answers.
-  virtual void served(const LookAhead::Served& /*served*/) {}
+  struct ShortWay {
+    LocalService* store = nullptr;  // null: the next request must go through submit()
+    std::size_t requests_more = 0;  // so many may follow the first one
+    /// When the output has this size, the next request waits until some of it has left.
+    std::size_t answer_bytes = 0;
+  };
+  /// The conversation asks after may_continue().
+  virtual ShortWay short_way() { return {}; }
+  /// These requests took the short way, and have their answers. There is at least one.
+  virtual void served(std::span<const PlainRequest> /*requests*/) {}
 
  protected:
   ~LineOwner() = default;

@@ -25,7 +25,7 @@ bool take_word(ByteView& bytes, ByteView& word) {
 }
 
 /// Adds the two words `EX SECONDS` or `PX MILLISECONDS`, in any letter case, to the request.
-[[gnu::noinline]] bool read_lifetime(ByteView bytes, ShortRequest& request) {
+[[gnu::noinline]] bool read_lifetime(ByteView bytes, PlainRequest& request) {
   const std::size_t words_bytes = bytes.size();
   ByteView unit;
   ByteView digits;
@@ -77,7 +77,7 @@ std::size_t short_head_bytes(ByteView bytes, char kind, std::size_t& number) {
   return at + 2;
 }
 
-[[gnu::flatten]] bool read_short_resp(ByteView bytes, ShortRequest& request) {
+[[gnu::flatten]] bool read_short_resp(ByteView bytes, PlainRequest& request) {
   constexpr std::size_t name_at = ByteView{"*2\r\n$3\r\n"}.size();
   constexpr std::size_t key_at = name_at + 3 + crlf_bytes;
   if (bytes.size() < key_at) {
@@ -103,7 +103,7 @@ std::size_t short_head_bytes(ByteView bytes, char kind, std::size_t& number) {
   return is_plain || read_lifetime(rest, request);
 }
 
-bool read_short_memcache(ByteView bytes, ShortRequest& request) {
+bool read_short_memcache(ByteView bytes, PlainRequest& request) {
   constexpr std::size_t verb_bytes = 4;
   request.value = {};
   request.lives_ms = request.flags = 0;

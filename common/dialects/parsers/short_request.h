@@ -3,31 +3,19 @@
 // everything else.
 #pragma once
 
-#include <cstdint>
+#include <cstddef>
 
 #include "common/core/bytes.h"
+#include "common/kv/plain_request.h"
 
 namespace kv::dialects {
 
-struct ShortRequest {
-  bool gets = false;
-  ByteView key;
-  // Of a set:
-  ByteView value;
-  std::uint32_t lives_ms = 0;  // 0: for ever
-  std::uint32_t flags = 0;     // memcached's
-
-  std::size_t bytes = 0;
-
-  bool is_plain() const { return lives_ms == 0 && flags == 0; }
-};
-
-// These set every field. False: it is another request, or incomplete.
+// These set every field except the ID. False: it is another request, or incomplete.
 
 /// `GET KEY` or `SET KEY VALUE [EX|PX NUMBER]`, as arrays of words. A life has up to 49 days.
-bool read_short_resp(ByteView bytes, ShortRequest& request);
+bool read_short_resp(ByteView bytes, PlainRequest& request);
 /// `get KEY`, or `set KEY FLAGS SECONDS BYTES` and its data, unless the seconds are a date.
-bool read_short_memcache(ByteView bytes, ShortRequest& request);
+bool read_short_memcache(ByteView bytes, PlainRequest& request);
 
 /// Reads a short header: `kind`, up to six digits, CR LF. Returns its length; 0 if it is something
 /// else, or incomplete.

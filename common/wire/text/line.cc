@@ -49,52 +49,16 @@ ByteView take_word(ByteView& text) {
 
 // --- IDs -----------------------------------------------------------------------------------------
 
-constexpr std::array<bool, 256> id_bytes = [] {
-  std::array<bool, 256> table{};
-  for (std::size_t byte = 0; byte < table.size(); ++byte) {
-    table[byte] = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
-                  (byte >= '0' && byte <= '9') || byte == '_' || byte == '-';
-  }
-  return table;
-}();
-
-/// Returns the length of the part of an ID at the front of `text`, or 0 if it is too long.
-std::size_t id_part_length(ByteView text) {
-  std::size_t length = 0;
-  while (length < text.size() && id_bytes[static_cast<unsigned char>(text[length])]) {
-    ++length;
-  }
-  return length <= origin_part_bytes_max ? length : 0;
-}
-
 bool is_id_part(std::string_view part) {
   return !part.empty() && id_part_length(part) == part.size();
 }
 
-/// Moves an ID from the front of `text` into the empty `origin`. The ID must end with `text`, or at
-/// a blank. If this returns false, nothing has changed.
+/// As take_id_parts(), into the empty `origin`.
 bool take_id(ByteView& text, Origin& origin) {
-  const std::size_t dot = id_part_length(text);
-  if (dot == 0 || dot == text.size() || text[dot] != '.') {
-    return false;
-  }
-  const ByteView rest = text.substr(dot + 1);
-  const auto ends_at = [rest](std::size_t at) { return at == rest.size() || rest[at] == ' '; };
-  // A sequence is a positive number in the form that to_chars() writes.
-  std::uint64_t sequence = 0;
-  const auto [stop, error] = std::from_chars(rest.data(), rest.data() + rest.size(), sequence);
-  auto length = static_cast<std::size_t>(stop - rest.data());
-  if (error != std::errc{} || rest.front() == '0' || !ends_at(length)) {
-    sequence = 0;
-    length = id_part_length(rest);
-    if (length == 0 || !ends_at(length)) {
-      return false;
-    }
-  }
-  origin.sequence = sequence;
-  origin.client.append(text.substr(0, sequence > 0 ? dot : dot + 1 + length));
-  text = rest.substr(length);
-  return true;
+  ByteView client;
+  const bool has_id = take_id_parts(text, client, origin.sequence);
+  origin.client.append(client);
+  return has_id;
 }
 
 void clear(Origin& origin) {

@@ -1,4 +1,4 @@
-// Writes the answers to plain gets and puts (common/wire/text/line_ahead.h).
+// Writes the answers to plain gets and puts (common/wire/text/plain_line.h).
 //
 // They are collected in a small buffer and then copied to the output at once, since growing a
 // string costs more than writing an answer.
@@ -29,6 +29,12 @@ class LineAnswers {
   /// The length of the output, with the answers that are still in the buffer.
   std::size_t bytes() const { return out_.size() + used_; }
 
+  /// Begins an answer with PlainRequest::id_text.
+  void add_id(ByteView id_text) {
+    if (!id_text.empty()) {
+      add(id_text);
+    }
+  }
   void add_ok() { add(ok_word); }
   void add_not_found() { add(not_found_word); }
   void add_value(ByteView value) {

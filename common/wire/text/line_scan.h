@@ -2,11 +2,14 @@
 #pragma once
 
 #include <bit>
+#include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
 
 #include "common/core/bytes.h"
 #include "common/core/sixteen.h"
+#include "common/kv/command.h"
 
 namespace kv::wire {
 
@@ -45,6 +48,44 @@ inline constexpr auto is_cr_or_lf = [](auto byte) { return (byte == '\n') | (byt
 /// How many bytes at the front of `text` a key may have.
 inline std::size_t key_length(ByteView text) {
   return first_that(is_foreign_to_keys, text);
+}
+
+/// An ID has only A-Z a-z 0-9 _ -.
+inline constexpr auto is_foreign_to_ids = []<typename Byte>(Byte byte) {
+  return (static_cast<Byte>((byte | 0x20) - 'a') > 25) & (static_cast<Byte>(byte - '0') > 9) &
+         (byte != '_') & (byte != '-');
+};
+
+/// Returns the length of the part of an ID at the front of `text`, or 0 if it is too long.
+inline std::size_t id_part_length(ByteView text) {
+  const std::size_t length = first_that(is_foreign_to_ids, text);
+  return length <= origin_part_bytes_max ? length : 0;
+}
+
+/// Removes an ID from the front of `text`, and sets its parts as in Origin. The ID must end with
+/// `text`, or at a blank. If this returns false, nothing has changed.
+inline bool take_id_parts(ByteView& text, ByteView& client, std::uint64_t& sequence) {
+  const std::size_t dot = id_part_length(text);
+  if (dot == 0 || dot == text.size() || text[dot] != '.') {
+    return false;
+  }
+  const ByteView rest = text.substr(dot + 1);
+  const auto ends_at = [rest](std::size_t at) { return at == rest.size() || rest[at] == ' '; };
+  // A sequence is a positive number in the form that to_chars() writes.
+  std::uint64_t number = 0;
+  const auto [stop, error] = std::from_chars(rest.data(), rest.data() + rest.size(), number);
+  auto length = static_cast<std::size_t>(stop - rest.data());
+  if (error != std::errc{} || rest.front() == '0' || !ends_at(length)) {
+    number = 0;
+    length = id_part_length(rest);
+    if (length == 0 || !ends_at(length)) {
+      return false;
+    }
+  }
+  sequence = number;
+  client = text.substr(0, number > 0 ? dot : dot + 1 + length);
+  text = rest.substr(length);
+  return true;
 }
 
 }  // namespace kv::wire

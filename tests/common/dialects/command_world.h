@@ -14,7 +14,7 @@
 namespace kv::dialects {
 
 /// A store behind a Service. Late: it answers what it was asked when it is told to, in that order.
-class WorldStore final : public Service {
+class WorldStore final : public LocalService {
  public:
   explicit WorldStore(bool answers_late) : late(answers_late) {
     store.set_clock([this] { return now; });
@@ -23,14 +23,20 @@ class WorldStore final : public Service {
   void submit(const Command& command, Done done) override {
     waiting.emplace_back(command, std::move(done));
   }
-  bool try_now(const Command& command, ReplyView& reply) override {
-    if (!late) {
-      reply = store.apply(command);
-    }
-    return !late;
+  LocalService* local() override { return late ? nullptr : this; }
+  ReplyView execute(const Command& command) override { return store.apply(command); }
+  std::size_t execute_plain(std::span<const PlainRequest> requests,
+                            PlainAnswers& answers) override {
+    return is_near ? store.try_plain(requests, answers) : 0;
   }
-  bool is_local() const override { return !late; }
-  Store* near_store() override { return is_near ? &store : nullptr; }
+  bool wants_pipelines() const override { return is_near; }
+  Alone run_alone(const Work& work, const Reach& /*reach*/) override {
+    if (!is_near) {
+      return Alone::declined;
+    }
+    store.run_alone(work);
+    return Alone::done;
+  }
   bool gives_views() const override { return is_replica; }
   FeatureLevel store_level() const override { return level; }
   bool healthy() const override { return true; }

@@ -9,18 +9,18 @@ BOOST_AUTO_TEST_SUITE(wire_short_request)
 
 namespace {
 
-using Read = bool (*)(ByteView bytes, ShortRequest& request);
+using Read = bool (*)(ByteView bytes, PlainRequest& request);
 
 /// "key", "key=value" or "key=value,flags,lives_ms", without what follows the request; "-" unless
 /// it is a whole short one.
 std::string read_by(Read read, ByteView bytes) {
-  ShortRequest request{.value = "of the request before", .lives_ms = 1, .flags = 1};
+  PlainRequest request{.value = "of the request before", .lives_ms = 1, .flags = 1};
   if (!read(bytes, request)) {
     return "-";
   }
   const std::string key{request.key};
   std::string value{request.value};
-  if (!request.is_plain()) {
+  if (request.has_attributes()) {
     value += "," + std::to_string(request.flags) + "," + std::to_string(request.lives_ms);
   }
   return key + (request.gets ? value : "=" + value) + " " + std::to_string(request.bytes);

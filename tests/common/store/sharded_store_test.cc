@@ -9,6 +9,7 @@
 
 #include "common/core/random.h"
 #include "common/core/varint.h"
+#include "common/kv/plain_request.h"
 #include "common/kv/program.h"
 
 namespace kv {
@@ -251,14 +252,17 @@ BOOST_AUTO_TEST_CASE(each_thread_finds_its_own_items_while_others_fill_and_empty
 BOOST_AUTO_TEST_CASE(threads_may_prefetch_keys_while_others_make_the_shards_grow) {
   ShardedStore store{4};
   const std::string value(200, 'v');
+  struct Ignored final : PlainAnswers {
+    bool add(const PlainRequest&, const std::optional<ByteView>&, std::uint32_t) override {
+      return true;
+    }
+  } answers;
   on_threads([&](int number) {
     for (int i = number; i < 8'000; i += threads_at_once) {
       const std::string names[] = {"a" + std::to_string(i), "b" + std::to_string(i)};
-      HashedKey keys[] = {{.key = names[0]}, {.key = names[1]}};
-      store.expect(keys);
-      for (const HashedKey& key : keys) {
-        store.with_store_of(key.key, true, [&](Store& shard) { shard.put(key, value); });
-      }
+      const PlainRequest puts[] = {{.key = names[0], .value = value},
+                                   {.key = names[1], .value = value}};
+      store.try_plain(puts, answers);
     }
   });
   BOOST_TEST(store.size() == 16'000U);

@@ -23,19 +23,14 @@ BOOST_AUTO_TEST_SUITE(service_deduplicator)
 namespace {
 
 /// The revision of a reply says how many commands were executed until then.
-class CountingService final : public Service {
+class CountingService final : public LocalService {
  public:
-  bool try_now(const Command& command, ReplyView& reply) override {
+  ReplyView execute(const Command& command) override {
     if (before_write) {
       before_write(command);
     }
-    reply = {.status = status, .value = {}, .why = why, .revision = ++executed};
-    return true;
+    return {.status = status, .value = {}, .why = why, .revision = ++executed};
   }
-  void submit(const Command&, Done done) override {
-    done({.status = status, .why = why, .revision = ++executed});
-  }
-  bool is_local() const override { return true; }
   bool healthy() const override { return is_healthy; }
 
   std::function<void(const Command&)> before_write;
@@ -137,12 +132,10 @@ BOOST_AUTO_TEST_CASE(a_write_with_an_id_is_done_at_once) {
   Store store;
   StoreService service{store};
   Deduplicator once{service};
-  ReplyView reply;
-  BOOST_TEST(once.try_now(put("c", 1, "old"), reply));
-  BOOST_TEST(once.try_now(put("c", 2, "new"), reply));
-  BOOST_TEST(once.try_now(put("c", 1, "old"), reply));
+  once.execute(put("c", 1, "old"));
+  once.execute(put("c", 2, "new"));
+  once.execute(put("c", 1, "old"));
   BOOST_TEST(store.get("k").value() == "new");
-  BOOST_TEST(once.near_store() == &store);
 }
 
 BOOST_AUTO_TEST_CASE(every_part_of_an_id_distinguishes_it) {
@@ -201,7 +194,9 @@ BOOST_AUTO_TEST_CASE(the_table_has_exactly_the_latest_writes_even_if_they_share_
     Random random{capacity};
     std::vector<IdHash> added;
     for (std::uint32_t count = 0; count < 5000; ++count) {
-      added.push_back({.low = random.below(2) == 0 ? 7 : random.below(4096), .high = count});
+      added.push_back(
+          {.tag = random.below(12) << 32 | count,
+           .bucket = static_cast<std::uint32_t>(random.below(2) == 0 ? 7 : random.below(4096))});
       table.add(added.back(), {.revision = count});
       const std::size_t age =
           random.below(std::min<std::size_t>(added.size(), 2 * std::size_t{capacity}));
@@ -212,14 +207,29 @@ BOOST_AUTO_TEST_CASE(the_table_has_exactly_the_latest_writes_even_if_they_share_
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_id_takes_at_most_48_bytes_while_the_table_grows) {
+BOOST_AUTO_TEST_CASE(an_id_takes_20_bytes_in_a_full_table) {
   IdTable table{IdTable::capacity_max};
-  constexpr std::size_t chunks_and_their_list_bytes = 8192;
   for (std::uint32_t count = 1; count <= 2 * IdTable::capacity_max; ++count) {
-    table.add({.low = count, .high = count}, {});
-    BOOST_REQUIRE(table.memory_bytes() <= 48 * table.size() + chunks_and_their_list_bytes);
+    table.add({.tag = count, .bucket = count}, {});
   }
-  BOOST_TEST(table.memory_bytes() < 41 * IdTable::capacity_max);
+  BOOST_TEST(table.memory_bytes() == 20 * IdTable::capacity_max);
+}
+
+BOOST_AUTO_TEST_CASE(
+    a_bucket_that_was_unused_while_the_positions_wrapped_around_finds_only_new_ids) {
+  for (std::uint32_t between = (1U << 20) - 2; between <= (1U << 20) + 1; ++between) {
+    IdTable table{8};
+    table.add({.tag = 0, .bucket = 0}, {});
+    for (std::uint32_t count = 1; count <= between; ++count) {
+      table.add({.tag = count, .bucket = 1}, {});
+    }
+    const IdHash last{.tag = between + 1, .bucket = 0};
+    WriteResult result;
+    BOOST_TEST(!table.find(last, result));
+    table.add(last, {});
+    BOOST_TEST(table.find(last, result));
+    BOOST_TEST(!table.find({.tag = 0, .bucket = 0}, result));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(random_numbers_as_ids_are_executed_once) {

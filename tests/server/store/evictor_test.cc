@@ -22,9 +22,7 @@ struct World {
     return told.status;
   }
   Status erase(int number) {
-    ReplyView reply;
-    service.try_now({.verb = Verb::erase, .key = "k" + std::to_string(number)}, reply);
-    return reply.status;
+    return service.execute({.verb = Verb::erase, .key = "k" + std::to_string(number)}).status;
   }
 
   Store store;
@@ -42,11 +40,9 @@ BOOST_AUTO_TEST_CASE(a_full_store_takes_deletes_and_reads_alone) {
   BOOST_TEST(world.store.memory_bytes() <= bytes_max + bytes_max / 16);
   BOOST_TEST(world.store.memory_bytes() > bytes_max / 2);
   BOOST_TEST(!world.service.healthy());
-  ReplyView reply;
-  BOOST_TEST(world.service.try_now({.verb = Verb::put, .key = "new"}, reply));
-  BOOST_TEST((reply.reason == FailureReason::store_is_full));
-  BOOST_TEST(world.service.try_now({.verb = Verb::get, .key = "k0"}, reply));
-  BOOST_TEST((reply.status == Status::ok));
+  BOOST_TEST((world.service.execute({.verb = Verb::put, .key = "new"}).reason ==
+              FailureReason::store_is_full));
+  BOOST_TEST((world.service.execute({.verb = Verb::get, .key = "k0"}).status == Status::ok));
   for (int i = 0; i < count; ++i) {
     BOOST_TEST((world.erase(i) == Status::ok));
   }
@@ -60,9 +56,7 @@ BOOST_AUTO_TEST_CASE(a_cache_evicts_what_nobody_has_used_for_long) {
     StoreService service{world.store};
     Evictor cache{service, bytes_max, [&world] { return world.store.used_bytes(); }};
     const auto execute = [&cache](Verb verb, const std::string& key, std::string value = {}) {
-      ReplyView reply;
-      BOOST_REQUIRE(cache.try_now({.verb = verb, .key = key, .value = std::move(value)}, reply));
-      return reply.status;
+      return cache.execute({.verb = verb, .key = key, .value = std::move(value)}).status;
     };
     const int count = static_cast<int>(5 * bytes_max / (value_bytes + 20));
     int hits = 0;
@@ -88,21 +82,13 @@ BOOST_AUTO_TEST_CASE(a_small_cache_of_many_shards_keeps_the_key_that_is_always_r
   ShardedStore store{60};  // an eviction locks them all, and TSan follows at most 64 locks
   ShardedStoreService service{store, INT64_MAX};
   Evictor cache{service, 100'000, [&store] { return store.used_bytes(); }};
-  ReplyView reply;
-  cache.try_now({.verb = Verb::put, .key = "hot"}, reply);
+  ReplyView reply = cache.execute({.verb = Verb::put, .key = "hot"});
   for (int i = 0; i < 4'000 && reply.status == Status::ok; ++i) {
-    cache.try_now({.verb = Verb::put, .key = std::to_string(i), .value = Bytes(964, 'v')}, reply);
-    cache.try_now({.verb = Verb::get, .key = "hot"}, reply);
+    cache.execute({.verb = Verb::put, .key = std::to_string(i), .value = Bytes(964, 'v')});
+    reply = cache.execute({.verb = Verb::get, .key = "hot"});
   }
   BOOST_TEST((reply.status == Status::ok));
   BOOST_TEST(cache.evicted() > 3'000U);
-}
-
-BOOST_AUTO_TEST_CASE(only_a_cache_stands_before_the_store) {
-  World world;
-  Evictor cache{world.service, bytes_max, [&world] { return world.store.used_bytes(); }};
-  BOOST_TEST(cache.near_store() == nullptr);
-  BOOST_TEST(world.service.near_store() == &world.store);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,7 @@
 // A session with an owner that answers, for tests.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "common/dialects/line/line_conversation.h"
 #include "common/wire/text/legacy.h"
+#include "tests/near_store.h"
 
 namespace kv::sockets {
 
@@ -30,9 +32,9 @@ struct Conversation final : dialects::LineOwner {
   bool answers_at_once = true;
   bool answers_again_at_once = false;
   Store store;
-  bool has_store = false;
-  dialects::LookAhead::Shortcut way;  // closed
-  std::vector<std::string> ran;       // how many gets and puts took it together
+  NearStore service{store};
+  ShortWay way;                  // closed
+  std::vector<std::string> ran;  // how many gets and puts took it together
 
   dialects::LineConversation::State feed(ByteView bytes) {
     return session.feed(bytes, Instant{}, scratch, out, *this);
@@ -45,13 +47,12 @@ struct Conversation final : dialects::LineOwner {
   Bytes take_output() { return std::exchange(out, {}); }
 
   void open_shortcut(std::size_t requests_more = SIZE_MAX, std::size_t answer_bytes = SIZE_MAX) {
-    has_store = true;
-    way = {.open = true, .requests_more = requests_more, .answer_bytes = answer_bytes};
+    way = {.store = &service, .requests_more = requests_more, .answer_bytes = answer_bytes};
   }
-  Store* near_store() override { return has_store ? &store : nullptr; }
-  dialects::LookAhead::Shortcut shortcut() override { return way; }
-  void served(const dialects::LookAhead::Served& served) override {
-    ran.push_back(std::to_string(served.gets) + "+" + std::to_string(served.puts));
+  ShortWay short_way() override { return way; }
+  void served(std::span<const PlainRequest> requests) override {
+    const auto gets = std::ranges::count(requests, true, &PlainRequest::gets);
+    ran.push_back(std::to_string(gets) + "+" + std::to_string(std::ssize(requests) - gets));
   }
   bool may_continue() override {
     if (may_read == 0) {

@@ -24,8 +24,8 @@ BOOST_AUTO_TEST_CASE(requests_of_one_read_are_answered_in_their_order) {
 BOOST_AUTO_TEST_CASE(plain_gets_and_puts_take_the_shortcut_and_the_rest_is_submitted_in_its_turn) {
   Conversation talk;
   talk.open_shortcut();
-  talk.feed("PUT a 1\nGET a\r\n@c.7 GET d\nGET b\nPUT b x y\nGET b\nget e\nGET a");
-  BOOST_TEST(talk.out == "OK\nVALUE 1\n@c.7 VALUE d\nNOT_FOUND\nOK\nVALUE x y\nVALUE e\n");
+  talk.feed("PUT a 1\n@c.6 GET a\r\n@c.7 DELETE d\nGET b\n@c.8 PUT b x y\nGET b\nget e\nGET a");
+  BOOST_TEST(talk.out == "OK\n@c.6 VALUE 1\n@c.7 OK\nNOT_FOUND\n@c.8 OK\nVALUE x y\nVALUE e\n");
   BOOST_TEST((talk.ran == std::vector<std::string>{"1+1", "2+1"}));
   BOOST_TEST((talk.submitted == std::vector<std::uint64_t>{3, 7}));
   talk.feed(" b\n");  // a key has no blanks
@@ -35,7 +35,6 @@ BOOST_AUTO_TEST_CASE(plain_gets_and_puts_take_the_shortcut_and_the_rest_is_submi
 
 BOOST_AUTO_TEST_CASE(where_the_shortcut_is_closed_every_request_is_submitted) {
   Conversation talk;
-  talk.has_store = true;  // whose memory is fetched; nothing else
   talk.store.put("a", "the store's");
   BOOST_TEST(
       (talk.feed("GET a\nPUT b 1\nGET c\n") == dialects::LineConversation::State::need_input));
@@ -73,7 +72,7 @@ BOOST_AUTO_TEST_CASE(nothing_takes_the_shortcut_past_a_request_that_waits) {
   Conversation talk;
   talk.open_shortcut();
   talk.answers_at_once = false;
-  BOOST_TEST((talk.feed("@c.1 PUT a 1\nGET a\n") == dialects::LineConversation::State::full));
+  BOOST_TEST((talk.feed("@c.1 put a 1\nGET a\n") == dialects::LineConversation::State::full));
   BOOST_TEST((talk.ran.empty() && talk.out.empty()));
   talk.store.put("a", "1");
   talk.answer(1);
@@ -125,7 +124,7 @@ BOOST_AUTO_TEST_CASE(what_belongs_to_a_batch_takes_no_shortcut) {
 }
 
 BOOST_AUTO_TEST_CASE(more_requests_than_are_looked_at_at_once_take_the_shortcut_chunk_by_chunk) {
-  constexpr std::size_t lines_max = wire::LinesAhead::lines_max;
+  constexpr std::size_t lines_max = plain_requests_max;
   Conversation talk;
   talk.open_shortcut();
   Bytes all;

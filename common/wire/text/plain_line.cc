@@ -1,8 +1,9 @@
-#include "common/wire/text/line_ahead.h"
+#include "common/wire/text/plain_line.h"
 
 #include <algorithm>
 #include <cstring>
 
+#include "common/wire/text/line.h"
 #include "common/wire/text/line_scan.h"
 
 namespace kv::wire {
@@ -26,7 +27,17 @@ std::uint32_t line_end_bytes(ByteView lines, std::size_t at) {
 }
 
 /// Whether `lines` begins with a plain line. If so, sets `line`.
-bool read_plain(ByteView lines, LineAhead& line) {
+bool read_plain(ByteView lines, PlainRequest& line) {
+  line.id_text = line.client = {};
+  line.sequence = 0;
+  if (lines.starts_with('@')) {
+    ByteView rest = lines.substr(1);
+    if (!take_id_parts(rest, line.client, line.sequence) || rest.empty()) [[unlikely]] {
+      return false;
+    }
+    line.id_text = {lines.data(), lines.size() - rest.size() + 1};
+    lines.remove_prefix(line.id_text.size());
+  }
   std::uint32_t verb = 0;
   static_assert(sizeof verb == verb_bytes);
   if (lines.size() <= verb_bytes) {
@@ -57,8 +68,8 @@ bool read_plain(ByteView lines, LineAhead& line) {
   if (end_bytes == 0 || end - value_begin > value_bytes_max) [[unlikely]] {
     return false;
   }
-  line.kind = put ? LineAhead::Kind::put : LineAhead::Kind::get;
-  line.bytes = static_cast<std::uint32_t>(end) + end_bytes;
+  line.gets = !put;
+  line.bytes = line.id_text.size() + end + end_bytes;
   line.key = {key, key_bytes};
   line.value = {lines.data() + value_begin, end - value_begin};
   return true;
@@ -66,33 +77,12 @@ bool read_plain(ByteView lines, LineAhead& line) {
 
 }  // namespace
 
-void look_ahead(ByteView lines, std::size_t clean, LinesAhead& ahead) {
-  ahead.next = 0;
-  ahead.count = 0;
-  while (ahead.count < LinesAhead::lines_max && !lines.empty()) {
-    LineAhead& line = ahead.lines[ahead.count];
-    if (clean != 0 || !read_plain(lines, line)) {
-      const std::size_t end = lines.find('\n', clean);
-      if (end == ByteView::npos) {
-        return;
-      }
-      line = {.kind = LineAhead::Kind::other, .bytes = static_cast<std::uint32_t>(end + 1)};
-    }
-    ++ahead.count;
-    lines.remove_prefix(line.bytes);
-    clean = 0;
+[[gnu::flatten]] std::size_t read_plain_lines(ByteView lines, std::span<PlainRequest> requests) {
+  std::size_t count = 0;
+  while (count < requests.size() && read_plain(lines, requests[count])) {
+    lines.remove_prefix(requests[count++].bytes);
   }
-}
-
-void parse_line_ahead(ByteView line, const LineAhead& ahead, LineRequest& request) {
-  if (ahead.kind == LineAhead::Kind::other) {
-    return parse_line(line, request);
-  }
-  clear(request);
-  request.kind = LineRequest::Kind::command;
-  request.command.verb = ahead.kind == LineAhead::Kind::put ? Verb::put : Verb::get;
-  request.command.key.assign(ahead.key);
-  request.command.value.assign(ahead.value);
+  return count;
 }
 
 }  // namespace kv::wire
