@@ -24,7 +24,8 @@ Result<> Server::run_start_steps() {
                               .level = options_.flags.log_level,
                               .steps = options_.flags.log_steps,
                               .on_lines = options_.on_log_lines,
-                              .hidden_from_others = options_.flags.guards_keys()});
+                              .hidden_from_others = options_.flags.guards_keys(),
+                              .has_size_limit = true});
   if (!log) {
     return log.error();
   }

@@ -20,6 +20,7 @@
 #include "common/os/guest/anchored_path.h"
 #include "common/os/guest/forks.h"
 #include "common/os/log_file.h"
+#include "common/os/log_limit.h"
 #include "common/os/log_sample.h"
 #include "common/os/process/signal_watch.h"
 #include "common/os/process/standard_output.h"
@@ -31,7 +32,6 @@ namespace {
 
 constexpr Duration complaint_interval = std::chrono::minutes{1};
 constexpr std::size_t queue_batches_wanted = 64;
-constexpr std::size_t batch_spare_bytes = 4096;  // for the line that completes a batch
 
 // So long before the deadline of the process, a slow reader gets no more lines, and then not even
 // the count of those that were dropped.
@@ -105,12 +105,13 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
     if (head.is_last) {
       return finish();
     }
+    const std::string_view all_lines = payload.substr(sizeof head);
+    const std::string_view lines = options.has_size_limit ? within_limit(all_lines) : all_lines;
     report(head.dropped_before);
-    const std::string_view lines = payload.substr(sizeof head);
     const std::size_t written = write(lines, lines_end_early);
     count_dropped(lines_in(lines.substr(written)));
     if (options.on_lines) {
-      options.on_lines(lines);
+      options.on_lines(all_lines);
     }
     bytes_pending -= payload.size();
     if (--batches_pending == 0 && written == lines.size()) {
@@ -130,6 +131,19 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
       file.use(std::move(*next_file), path_to_reopen);
       next_file.reset();
     }
+  }
+
+  /// A deleted file keeps its space while it is open, and nobody can read it. A renamed one may
+  /// continue until reopen(), unless it is full. If no new file opens, the next batch tries again.
+  std::string_view within_limit(std::string_view lines) {
+    if (file.is_deleted() || (limit.is_reached() && file.is_renamed(path_to_reopen))) {
+      if (Result<Descriptor> opened = open(path_to_reopen)) {
+        file.use(std::move(*opened), path_to_reopen);
+      } else {
+        complain(opened.error().message.c_str());
+      }
+    }
+    return limit.choose(lines, file.space());
   }
 
   /// Writes how many lines were dropped. If that fails, they count as unreported again.
@@ -211,6 +225,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   const std::string path_to_reopen = options.path == "-" ? "-" : anchored(options.path);
   const std::string after_time;
   LogFile file;
+  LogLimit limit{after_time};
   Mutex next_file_mutex;
   std::optional<Descriptor> next_file QUINTET_GUARDED_BY(next_file_mutex);  // from reopen()
 
@@ -388,8 +403,7 @@ LogWriter::LogWriter(Log& log)
     : log_{log},
       full_bytes_{std::clamp(log.options_.pending_bytes_max / queue_batches_wanted, batch_bytes,
                              batch_bytes_max)},
-      batch_(batch_bytes + batch_spare_bytes, '\0'),
-      used_{sizeof(BatchHead)} {
+      batch_(sizeof(BatchHead), '\0') {
   for (const Level level : {Level::debug, Level::info, Level::warn, Level::error}) {
     std::string& text = after_time_[static_cast<std::size_t>(level)];
     text = " " + std::string{name_of(level)} + " ";
@@ -403,41 +417,18 @@ LogWriter::~LogWriter() {
   flush();
 }
 
-void LogWriter::write(Level level, std::string_view fields) {
+void LogWriter::write(Level level, std::string_view fields, Duration age) {
   if (!wants(level)) {
     return;
   }
-  char* const at = begin(level, wall_now(), fields.size());
-  if (!fields.empty()) {
-    std::memcpy(at, fields.data(), fields.size());
-  }
-  end(level, at + fields.size());
-}
-
-char* LogWriter::begin(Level level, WallTime time, std::size_t fields_bytes_max) {
-  const std::string& after_time = after_time_[static_cast<std::size_t>(level)];
-  const std::size_t needed = used_ + TimeStamp::bytes + after_time.size() + fields_bytes_max + 1;
-  if (needed > batch_.size()) [[unlikely]] {
-    batch_.resize(needed);
-  }
-  char* const at = batch_.data() + used_;
-  std::memcpy(at, stamp_.of(time).data(), TimeStamp::bytes);
-  after_time.copy(at + TimeStamp::bytes, after_time.size());
-  return at + TimeStamp::bytes + after_time.size();
-}
-
-void LogWriter::end(Level level, const char* fields_end) {
-  if (log_.shared_) [[unlikely]] {
-    const std::size_t head_bytes =
-        TimeStamp::bytes + after_time_[static_cast<std::size_t>(level)].size();
-    log_.shared_->add(level, {batch_.data() + used_ + head_bytes, fields_end});
+  if (log_.shared_) {
+    log_.shared_->add(level, fields);
   } else {
-    used_ = static_cast<std::size_t>(fields_end - batch_.data());
-    check(used_ < batch_.size());
-    batch_[used_++] = '\n';
+    batch_.append(stamp_.of(wall_now() - age)).append(after_time_[static_cast<std::size_t>(level)]);
+    batch_.append(fields).push_back('\n');
   }
   ++lines_;
-  if (used_ >= full_bytes_ || level == Level::error) {
+  if (batch_.size() >= full_bytes_ || level == Level::error) {
     flush();
   }
 }
@@ -449,12 +440,12 @@ void LogWriter::flush() {
   if (log_.shared_) {
     log_.shared_->flush();
   } else {
-    log_.hand_over(batch_.data(), used_, lines_);
+    log_.hand_over(batch_.data(), batch_.size(), lines_);
   }
   lines_ = 0;
-  used_ = sizeof(BatchHead);
-  if (batch_.size() > 2 * batch_bytes_max) {
-    std::string(batch_bytes + batch_spare_bytes, '\0').swap(batch_);  // after a huge line
+  batch_.resize(sizeof(BatchHead));
+  if (batch_.capacity() > 2 * batch_bytes_max) {
+    batch_.shrink_to_fit();  // after a huge line
   }
 }
 

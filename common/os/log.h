@@ -130,14 +130,9 @@ class LogWriter {
   bool wants_idle_traffic() const { return log_.wants_idle_traffic(); }
 
   /// Adds a line if the log wants its level. `fields` are in logfmt. A line of level error is
-  /// passed on at once, others when the batch is full or at flush().
-  void write(Level level, std::string_view fields);
-
-  /// The same without a copy, for a level that the log wants. Write at most `fields_bytes_max`
-  /// bytes of fields to the address that begin() returns, then tell end() where they end. No other
-  /// call in between.
-  char* begin(Level level, WallTime time, std::size_t fields_bytes_max);
-  void end(Level level, const char* fields_end);
+  /// passed on at once, others when the batch is full or at flush(). The line's time is `age` ago,
+  /// except at level debug.
+  void write(Level level, std::string_view fields, Duration age = {});
 
   /// Passes the collected lines on. Call it within flush_interval after holds_lines() became true.
   /// A busy loop uses a timer instead of every turn, since each call may wake the writing thread.
@@ -154,8 +149,7 @@ class LogWriter {
   const std::size_t full_bytes_;  // of a batch
   TimeStamp stamp_;
   std::string after_time_[4];  // for each level: " info phase=1 node=2 "
-  std::string batch_;          // a BatchHead, lines up to used_, and free space
-  std::size_t used_;
+  std::string batch_;          // a BatchHead, then lines
   std::uint64_t lines_ = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -117,6 +118,32 @@ void LogFile::use(Descriptor file, const std::string& path) {
     // After `2>FILE` in several shells, each server would write over the lines of the others.
     ::fcntl(number_, F_SETFL, ::fcntl(number_, F_GETFL) | O_APPEND);
   }
+}
+
+std::optional<LogLimit::Space> LogFile::space() const {
+  const off_t size = on_disk_ ? size_of_file(number_) : -1;
+  if (size < 0) {
+    return std::nullopt;
+  }
+  LogLimit::Space space{.file_bytes = static_cast<std::uint64_t>(size)};
+  if (struct statvfs volume{}; ::fstatvfs(number_, &volume) == 0 && volume.f_blocks > 0) {
+    space.volume_bytes = volume.f_blocks * volume.f_frsize;
+    space.free_bytes = volume.f_bavail * volume.f_frsize;
+  }
+  return space;
+}
+
+bool LogFile::is_deleted() const {
+  struct stat ours {};
+  return on_disk_ && opened_.open() && ::fstat(number_, &ours) == 0 && ours.st_nlink == 0;
+}
+
+bool LogFile::is_renamed(const std::string& path) const {
+  struct stat ours {};
+  struct stat named {};
+  return on_disk_ && opened_.open() && ::fstat(number_, &ours) == 0 &&
+         (::stat(path.c_str(), &named) != 0 || named.st_ino != ours.st_ino ||
+          named.st_dev != ours.st_dev);
 }
 
 std::size_t LogFile::write(std::string_view lines, const GivesUp& gives_up, const char*& why) {

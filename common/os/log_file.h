@@ -5,11 +5,13 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "common/core/result.h"
 #include "common/core/time.h"
+#include "common/os/log_limit.h"
 #include "common/os/process/descriptor.h"
 
 namespace kv::host {
@@ -36,6 +38,12 @@ class LogFile {
 
   /// Whether it is a pipe, a socket or a terminal, so that a write can wait for another program.
   bool has_reader() const { return has_reader_; }
+
+  /// Empty unless it is a file on a disk.
+  std::optional<LogLimit::Space> space() const;
+  /// Both are false unless open() has opened a file on a disk.
+  bool is_deleted() const;
+  bool is_renamed(const std::string& path) const;
 
   /// When bytes were last written. Any thread.
   Instant last_progress() const { return last_progress_; }

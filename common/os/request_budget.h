@@ -39,8 +39,8 @@ class RequestBudget {
   explicit RequestBudget(bool has_limit) : has_limit_{has_limit} {}
 
   bool is_in_gap() const { return gap_end_.load() == never; }
-  /// Call it outside a gap, before logs(). If it begins a gap, the caller must call review() each
-  /// `review_interval` until the gap has ended.
+  /// Call it outside a gap, before logs(). If it begins a gap, the caller must call review() at
+  /// least each `review_interval`, until the gap has ended.
   Notice on_arrival(Instant now);
   /// Whether requests that arrived at this time are logged. Their answers get the same result.
   bool logs(Instant arrived) const {

@@ -21,7 +21,7 @@
 namespace kv::host {
 namespace {
 
-constexpr std::string_view gap_notice = "... some lines are left out here: the log has them\n";
+constexpr std::string_view gap_notice = "... some lines are left out here: see the log\n";
 
 using FieldsByName = std::map<std::string_view, std::string_view>;
 

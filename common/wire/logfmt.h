@@ -13,9 +13,6 @@
 
 namespace kv::wire {
 
-/// The most that one byte becomes.
-inline constexpr std::size_t logfmt_bytes_max = 6;
-
 /// Whether `value` needs no quotes.
 bool is_bare_in_logfmt(std::string_view value);
 

@@ -20,6 +20,7 @@
 #include "common/os/log.h"
 #include "common/os/net/event_loop.h"
 #include "common/os/request_budget.h"
+#include "common/wire/logfmt.h"
 
 namespace kv::sockets {
 
@@ -64,27 +65,22 @@ class RequestLog {
   void review_gap(bool is_stopping);
 
  private:
-  class LineWriter;
   Instant decide(bool& logs);
   bool admits_notable(Status status, Instant asked_at) {
     const Instant now = loop_.turn_time();
     return budget_.admits_answer(status >= Status::bad_request, now - asked_at, now);
   }
-  void write_request(const LoggedClient& client, std::uint64_t number, const Command& command,
-                     bool is_late);
-  /// The next lines use this time: each answer gets its own, and a request uses the last one.
-  Instant read_clock();
-  LineWriter begin(Level level, std::size_t more_bytes);
-  void end(Level level, const LineWriter& line);
+  wire::LogFields& begin(wire::Event event);
+  wire::LogFields& request_line(const LoggedClient& client, std::uint64_t number,
+                                const Command& command);
+  std::string_view op_of(const LoggedClient& client, std::uint64_t number, const Command& command);
 
   host::EventLoop& loop_;
   host::RequestBudget& budget_;
   bool logs_requests_ = false;
   host::LogWriter writer_;
-  Instant now_{};
-  Duration wall_offset_{};                     // the wall clock minus the run clock
-  Instant compare_again_at_ = Instant::min();  // we measure the offset once a millisecond
-  std::string quoted_;                         // a buffer for a key or an ID
+  wire::LogFields line_;  // these two are buffers
+  std::string op_;
   host::Alarm flush_;
   host::Alarm review_;  // armed during a gap that this loop has begun
 };

@@ -1,12 +1,11 @@
 #include "phase2_rpc/server/access_log.h"
 
-#include <functional>
-
 #include "common/core/number_text.h"
 #include "common/core/varint.h"
 #include "common/kv/command.h"
 #include "common/os/clock.h"
 #include "common/os/process/this_thread.h"
+#include "common/os/request_budget.h"
 #include "common/wire/fields.h"
 #include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
@@ -16,6 +15,7 @@ namespace kv::rpc {
 namespace {
 
 constexpr std::string_view store_prefix = "kv.";
+constexpr std::size_t usual_line_bytes = 256;
 constexpr std::size_t op_bytes_max = 2 * origin_part_bytes_max + 1;  // for the client's part
 
 // The first field of a store's request and of its answer. An encoded struct may be read only up to
@@ -69,14 +69,35 @@ void add_op(std::string& line, const CallContext& context) {
   }
 }
 
-void begin(std::string& line, wire::Event event, std::string_view to_or_from,
-           const CallContext& context) {
-  add_op(line.assign(wire::event_field(event)).append(" op="), context);
+std::string begin(wire::Event event, std::string_view to_or_from, const CallContext& context) {
+  std::string line;
+  line.reserve(usual_line_bytes);
+  add_op(line.append(wire::event_field(event)).append(" op="), context);
   line.append(to_or_from).append(context.caller.address);
   line.append(" transport=rpc method=").append(context.method);
   if (context.method.starts_with(store_prefix)) {
     line.append(" verb=").append(context.method.substr(store_prefix.size()));
   }
+  return line;
+}
+
+/// The context of a call that is answered late has no request any more, and so no key.
+std::string request_line(const CallContext& context) {
+  std::string line = begin(wire::Event::request, " from=", context);
+  if (context.method.starts_with(store_prefix) && context.method != "kv.batch") {
+    if (const auto first = wire::decode<FirstKey>(context.request)) {
+      wire::append_logfmt_value(line.append(" key="),
+                                ByteView{first->key}.substr(0, key_bytes_max));
+    }
+  }
+  if (context.request.data() != nullptr) {
+    add_number(line, " bytes=", context.request.size());
+  }
+  if (const auto lives_ms = context.method == "kv.put" ? lives_ms_of_put(context.request) : 0) {
+    add_number(line, " lives_ms=", lives_ms);
+  }
+  add_thread(line);
+  return line;
 }
 
 /// Returns nothing if the call has failed, or is not one of the store's.
@@ -102,10 +123,7 @@ void add_why(std::string& line, std::string_view why) {
 
 }  // namespace
 
-AccessLog::AccessLog(host::Log& log) : log_(log) {
-  for (auto& pen : pens_) {
-    pen = std::make_unique<Pen>(log);
-  }
+AccessLog::AccessLog(host::Log& log) : log_(log), budget_(log.request_budget()), writer_(log) {
   flusher_ = std::thread{[this] { flush_in_time(); }};
 }
 
@@ -137,40 +155,25 @@ bool AccessLog::is_clients(const CallContext& context) {
   return !context.trusted && !context.method.starts_with("peer.");
 }
 
-AccessLog::Pen& AccessLog::my_pen() {
-  return *pens_[std::hash<std::thread::id>{}(std::this_thread::get_id()) % pen_count];
-}
-
-void AccessLog::write(Level level, std::string_view fields) {
-  if (!log_.wants(level)) {
-    return;
+/// Counts a call in the budget, and returns whether it is logged.
+bool AccessLog::admits(Instant arrived) {
+  if (!budget_.is_in_gap()) {
+    if (const auto notice = budget_.on_arrival(arrived)) {
+      const MutexLock lock{mutex_};
+      writer_.write(Level::info, *notice);
+      reviews_gap_ = true;
+      woken_.notify_one();
+    }
   }
-  Pen& pen = my_pen();
-  const MutexLock lock{pen.mutex};
-  pen.line.assign(fields);
-  end_line(pen, level);
+  const bool logs = budget_.logs(arrived);
+  logs ? budget_.spend() : budget_.skip(1);
+  return logs;
 }
 
 void AccessLog::request(const CallContext& context) {
-  if (!is_clients(context)) {
-    return;
+  if (is_clients(context) && admits(context.arrived)) {
+    write(Level::info, request_line(context));
   }
-  // By its connection, so that the answer follows the request, whichever thread runs the call.
-  Pen& pen = *pens_[context.caller.connection % pen_count];
-  const MutexLock lock{pen.mutex};
-  begin(pen.line, wire::Event::request, " from=", context);
-  if (context.method.starts_with(store_prefix) && context.method != "kv.batch") {
-    if (const auto first = wire::decode<FirstKey>(context.request)) {
-      pen.line += " key=";
-      wire::append_logfmt_value(pen.line, ByteView{first->key}.substr(0, key_bytes_max));
-    }
-  }
-  add_number(pen.line, " bytes=", context.request.size());
-  if (const auto lives_ms = context.method == "kv.put" ? lives_ms_of_put(context.request) : 0) {
-    add_number(pen.line, " lives_ms=", lives_ms);
-  }
-  add_thread(pen.line);
-  end_line(pen, Level::info);
 }
 
 void AccessLog::begin_handler(const CallContext& context, Where where) {
@@ -192,27 +195,32 @@ void AccessLog::answer(const CallContext& context, const CallResult& result, Dur
   if (!is_clients(context)) {
     return;
   }
-  Pen& pen = *pens_[context.caller.connection % pen_count];
-  const MutexLock lock{pen.mutex};
-  begin(pen.line, wire::Event::answer, " to=", context);
+  // The dispatcher refuses a stranger before its interceptors run.
+  const bool is_logged = result.code == Code::unauthenticated ? admits(context.arrived)
+                                                              : budget_.logs(context.arrived);
   const std::optional<Status> status = store_status_of(context, result);
-  pen.line.append(" result=").append(status ? name_of(*status) : name_of(result.code));
-  add_microseconds(pen.line, " us=", took);
-  add_thread(pen.line);
-  if (result.code != Code::ok) [[unlikely]] {
-    add_why(pen.line, result.why);
-  } else if (status >= Status::bad_request) [[unlikely]] {
-    add_why(pen.line, store_reason_of(context, result));
+  const bool has_failed = result.code != Code::ok || status >= Status::bad_request;
+  if (!is_logged) {
+    if (!budget_.admits_answer(has_failed, took, context.arrived + took)) {
+      return;
+    }
+    write_aged(Level::info, request_line(context) + " late=yes", took);
   }
-  end_line(pen, Level::info);
+  std::string line = begin(wire::Event::answer, " to=", context);
+  line.append(" result=").append(status ? name_of(*status) : name_of(result.code));
+  add_microseconds(line, " us=", took);
+  add_thread(line);
+  if (has_failed) {
+    add_why(line, result.code != Code::ok ? result.why : store_reason_of(context, result));
+  }
+  write(Level::info, line);
 }
 
-void AccessLog::end_line(Pen& pen, Level level) {
-  pen.writer.write(level, pen.line);
-  if (pen.writer.holds_lines() && !lines_wait_.exchange(true)) {
-    {
-      const MutexLock lock{mutex_};
-    }  // so that the flushing thread is not between its check and its sleep
+void AccessLog::write_aged(Level level, std::string_view fields, Duration age) {
+  const MutexLock lock{mutex_};
+  const bool held_lines = writer_.holds_lines();
+  writer_.write(level, fields, age);
+  if (!held_lines && writer_.holds_lines()) {
     woken_.notify_one();
   }
 }
@@ -220,16 +228,18 @@ void AccessLog::end_line(Pen& pen, Level level) {
 void AccessLog::flush_in_time() {
   MutexLock lock{mutex_};
   while (!closing_) {
-    woken_.wait(lock, [this]() QUINTET_REQUIRES(mutex_) { return closing_ || lines_wait_.load(); });
+    woken_.wait(lock, [this]() QUINTET_REQUIRES(mutex_) {
+      return closing_ || reviews_gap_ || writer_.holds_lines();
+    });
     woken_.wait_for(lock, host::LogWriter::flush_interval,
                     [this]() QUINTET_REQUIRES(mutex_) { return closing_; });
-    lines_wait_ = false;
-    lock.unlock();
-    for (const auto& pen : pens_) {
-      const MutexLock pen_lock{pen->mutex};
-      pen->writer.flush();
+    if (reviews_gap_) {
+      if (const auto notice = budget_.review(host::run_now(), /*is_stopping=*/closing_)) {
+        writer_.write(Level::info, *notice);
+      }
+      reviews_gap_ = budget_.is_in_gap();
     }
-    lock.lock();
+    writer_.flush();
   }
 }
 

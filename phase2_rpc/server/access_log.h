@@ -9,11 +9,12 @@
 // `op` is the client's ID; a call without one gets its connection and number. Calls between
 // replicas are not logged here, since replicas log their own messages. The answer to a call that
 // has failed ends with the reason, `why`.
+//
+// Under load, host::RequestBudget leaves calls out. If such a call fails or is slow, it gets both
+// lines at its end, and the first one has `late=yes`.
 #pragma once
 
-#include <array>
 #include <condition_variable>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -25,7 +26,7 @@
 
 namespace kv::rpc {
 
-/// Thread-safe. A thread of its own passes collected lines on in time.
+/// Thread-safe. A thread of its own passes collected lines on in time, and ends gaps.
 class AccessLog {
  public:
   /// `log` must outlive this, and this the dispatchers that it is attached to.
@@ -42,31 +43,22 @@ class AccessLog {
   void begin_handler(const CallContext& context, Where where);
 
   /// Any other line.
-  void write(Level level, std::string_view fields);
+  void write(Level level, std::string_view fields) { write_aged(level, fields, {}); }
 
  private:
-  /// There are several, so threads rarely wait for the same lock.
-  struct alignas(64) Pen {
-    explicit Pen(host::Log& log) : writer(log) {}
-
-    Mutex mutex;
-    host::LogWriter writer QUINTET_GUARDED_BY(mutex);
-    std::string line QUINTET_GUARDED_BY(mutex);
-  };
-  static constexpr std::size_t pen_count = 16;
-
   static bool is_clients(const CallContext& context);
-  Pen& my_pen();
+  bool admits(Instant arrived);
   void request(const CallContext& context);
   void answer(const CallContext& context, const CallResult& result, Duration took);
-  void end_line(Pen& pen, Level level) QUINTET_REQUIRES(pen.mutex);
+  void write_aged(Level level, std::string_view fields, Duration age);
   void flush_in_time();
 
   host::Log& log_;
-  std::array<std::unique_ptr<Pen>, pen_count> pens_;
-  Mutex mutex_;  // for the wait in flush_in_time()
+  host::RequestBudget& budget_;
+  Mutex mutex_;
+  host::LogWriter writer_ QUINTET_GUARDED_BY(mutex_);
   std::condition_variable woken_;
-  std::atomic<bool> lines_wait_{false};
+  bool reviews_gap_ QUINTET_GUARDED_BY(mutex_) = false;  // during a gap that a call has begun
   bool closing_ QUINTET_GUARDED_BY(mutex_) = false;
   std::thread flusher_;
 };

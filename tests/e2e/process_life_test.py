@@ -59,7 +59,7 @@ def test_a_server_whose_standard_error_is_not_read_serves_and_stops_in_order(box
 
 
 def test_a_reader_that_comes_back_learns_how_many_lines_were_dropped(box):
-    server = start_listening(box, *words(box, 1), stderr=subprocess.PIPE)
+    server = start_listening(box, *words(box, 1, log_level="debug"), stderr=subprocess.PIPE)  # it has no budget
     for _ in range(50):  # more than 16 MiB of lines
         server.tell(*[f"PUT {'k' * 250} 1"] * 1000)
     assert any(b"event=dropped_lines" in line for line in io.BufferedReader(server.popen.stderr))

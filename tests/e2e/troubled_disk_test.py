@@ -8,6 +8,7 @@ import pytest
 from harness.cluster import Cluster
 from harness.disks import TroubledDisks
 from harness.load import Load, check
+from harness.logs import Log
 from harness.waiting import TIMEOUT_S, eventually
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy]
@@ -27,9 +28,9 @@ def leader_of(cluster):
     return max(elections)[1] if elections else None
 
 
-def wait_for_writes(cluster, count):
+def wait_for_writes(load, count):
     def written():
-        return sum(node.log.count(" event=answer .*verb=put result=ok") for node in cluster.values())
+        return Log(load.history).count('"op":"put".*"result":"ok"')
 
     wanted = written() + count
     eventually(lambda: written() >= wanted, what=f"fewer than {count} writes succeed")
@@ -67,17 +68,17 @@ def test_writes_go_on_with_slow_disks_and_a_leader_whose_disk_hangs_is_replaced(
     cluster = Cluster(box, 5, server=box.write("server", script, 0o755), election_timeout="400ms")
     load = Load(box, cluster.addresses(), seconds=600, **CLIENTS)
     eventually(lambda: leader_of(cluster), what="no leader is elected")
-    wait_for_writes(cluster, 100)
+    wait_for_writes(load, 100)
 
     for node in cluster:
         disks.set(node, "slow")
-    wait_for_writes(cluster, 60)
+    wait_for_writes(load, 60)
     for node in cluster:
         disks.set(node, "no")
 
     hung = hang_the_leader(cluster, disks)
     eventually(lambda: leader_of(cluster) != hung, what="no other node leads")
-    wait_for_writes(cluster, 100)
+    wait_for_writes(load, 100)
     disks.set(hung, "no")
     load.stop()
 

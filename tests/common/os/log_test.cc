@@ -13,6 +13,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
@@ -130,21 +131,25 @@ BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_anew_goes_on_in_the_old_file) {
   BOOST_TEST(lines_of(folder.file("errors")).at(0).contains("continuing in the old file"));
 }
 
-BOOST_AUTO_TEST_CASE(a_line_written_in_place_is_as_any_other_however_long) {
+BOOST_AUTO_TEST_CASE(a_line_may_be_longer_than_a_batch_and_may_have_an_earlier_time) {
   const Folder folder;
   const auto log = open_log({.path = folder.file("a.log"), .context = "phase=1"});
   const std::string longest(3 * LogWriter::batch_bytes_max, 'x');
   {
     LogWriter writer{*log};
     for (const std::string& fields : {std::string{"event=a"}, longest, std::string{"event=b"}}) {
-      char* const at = writer.begin(Level::info, WallTime{}, fields.size());
-      writer.end(Level::info, std::ranges::copy(fields, at).out);
+      writer.write(Level::info, fields, wall_now().time_since_epoch());
     }
   }
   log->close();
-  const std::string head = "1970-01-01T00:00:00.000000Z info phase=1 ";
-  BOOST_TEST((lines_of(folder.file("a.log")) ==
-              std::vector<std::string>{head + "event=a", head + longest, head + "event=b"}));
+  std::vector<std::string> lines = lines_of(folder.file("a.log"));
+  for (std::string& line : lines) {
+    BOOST_TEST(line.starts_with("1970-01-01T"));
+    line.erase(0, TimeStamp::bytes);
+  }
+  const std::string head = " info phase=1 ";
+  BOOST_TEST(
+      (lines == std::vector<std::string>{head + "event=a", head + longest, head + "event=b"}));
 }
 
 BOOST_AUTO_TEST_CASE(a_line_without_context_has_no_extra_blank) {

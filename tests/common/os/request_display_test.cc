@@ -49,7 +49,7 @@ struct PipedScreen {
 
 const std::string ping = "event=request op=c.1 from=a:1 transport=tcp verb=ping";
 const std::string shown_ping = "19:49:05.876 request from a:1 over TCP: PING\n";
-const std::string gap = "... some lines are left out here: the log has them\n";
+const std::string gap = "... some lines are left out here: see the log\n";
 
 std::string times(std::size_t count, const std::string& line) {
   std::string lines;
