@@ -412,6 +412,9 @@ void Console::log_request(const Command& command) {
       .add("op", wire::id_of(command))
       .add("verb", name_of(command.verb));
   for_each_argument(command, std::bind_front(add_value, std::ref(fields)));
+  if (command.lives_ms != 0) {
+    fields.add("lives_ms", command.lives_ms);
+  }
   if (options_.logs_method) {
     fields.add("method", spec_of(command.verb).method.name);
   }

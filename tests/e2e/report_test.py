@@ -558,6 +558,7 @@ def test_the_example_logs_are_ignored_unless_their_folder_is_named(box):
 @pytest.mark.parametrize("notices", [
     [(1100, "skips_lines of=info"), (4000, "skipped_lines of=info count=9999")],
     [(1100, "skips_lines of=info")],
+    [(1100, "skips_lines of=all"), (1200, "skips_lines of=info"), (1300, "skipped_lines of=info count=9")],
     [(4000, "dropped_lines count=9999")],
 ])
 def test_a_run_whose_logs_are_only_a_sample_shows_no_rates_and_no_outages(box, paxos, notices):
@@ -570,6 +571,21 @@ def test_a_run_whose_logs_are_only_a_sample_shows_no_rates_and_no_outages(box, p
     assert "only a sample" in text and "per s" not in text and re.search(r"^phase4_paxos \* +>2 ", text, re.M), text
     assert [run[key] for key in ("writes_per_second", "stall_s", "no_writes_s", "unknown")] == [None, None, None, 0]
     assert all(end <= 100 for _, end in run["write_outages"]) and run["unseen"][0][1] == run["length_ms"]
+
+
+@pytest.mark.parametrize("lifetime, verdict", [("", 1), (" lives_ms=100", 2)])
+def test_a_gap_excuses_no_missing_key_of_a_server_without_a_disk_unless_it_expires(box, lifetime, verdict):
+    run = Run(box, "phase1_sockets", 1)
+    run.start(0)
+    run.ask(100, key="other")
+    run.server(500, "skips_lines of=info")
+    run.log("client.log", 1000, f"client=c event=request op=c.2 verb=put key=k value=v{lifetime}")
+    run.log("client.log", 1001, "client=c event=answer op=c.2 result=ok us=1000")
+    run.operations += 1
+    run.start(2000)
+    run.ask(3000, "get", result="not_found")
+    run.stop(4000)
+    assert report_of(box, run)[1]["verdict"] == verdict
 
 
 @pytest.mark.parametrize("of, ms, verdict", [

@@ -4,6 +4,7 @@ import re
 import pytest
 
 from harness.cluster import Cluster
+from harness.written_run import Run
 
 
 @pytest.fixture
@@ -30,6 +31,33 @@ def test_trace_exits_with_1_and_a_reason_if_the_interval_has_no_operations(box, 
 
 def test_between_with_only_one_time_is_a_usage_error(box, made):
     box.quintet("trace", "made", "--between", "3s", status=2)
+
+
+def test_inside_a_gap_trace_says_that_a_request_is_not_logged(box):
+    run = Run(box, "phase1_sockets", 1)
+    run.start(0)
+    run.server(500, "skips_lines of=info")
+    run.history([(1000, "put", "ok", 1)])
+    run.start(3000)  # after a crash, whose time no log has
+    run.stop(4000)
+    run.save()
+    for words in ["--op", "load.1000"], ["--slowest", 1]:
+        text = box.quintet("trace", "logs", *words).out
+        assert "not logged" in text and "was down" not in text, text
+    assert "not logged" in box.quintet("trace", "logs", "--op", "other.1", status=1).err
+
+
+def test_inside_a_gap_the_time_after_a_failed_attempt_is_not_blamed_on_the_network(box):
+    run = Run(box, "phase1_sockets", 1)
+    run.start(0)
+    run.server(500, "skips_lines of=info")
+    run.log("client.log", 1000, "client=c event=request op=c.1 verb=put key=k value=v")
+    run.served(1001, result="unavailable", op="c.1")
+    run.log("client.log", 1090, "client=c event=answer op=c.1 result=ok us=90000")
+    run.stop(4000)
+    run.save()
+    text = box.quintet("trace", "logs", "--op", "c.1").out
+    assert "Not logged: 90 ms" in text and "on the way" not in text, text
 
 
 @pytest.fixture

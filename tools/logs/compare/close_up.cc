@@ -77,6 +77,7 @@ Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<No
                        .timeline = run.log().timeline(),
                        .doubts = run.doubts(),
                        .waits = run.waits(),
+                       .gaps = run.log().gaps(Level::info),
                        .zero = zero.value_or(run.load_span().begin)}};
   std::vector<CloseUp> close_ups;
   for (const Notable& each : operations) {

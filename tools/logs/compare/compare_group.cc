@@ -326,6 +326,12 @@ void Group::client_line(Micros at, std::string_view client, Event event, std::st
   if (const std::string op = text_in(fields, "op"); store_of(op) == RunShare::elsewhere) {
     return event == Event::request ? client_log_.pass_over(client, op) : void();
   }
+  if (event == Event::request && fields.contains(" lives_ms=")) {
+    std::string key = key_in_store(text_in(fields, "key"), store_of(text_in(fields, "op")));
+    lifetimes_.request(at, 0,
+                       {.key = std::move(key), .concerns_logs = false, .concerns_histories = false},
+                       fields);
+  }
   const Micros set_back = client_log_.set_back();
   const ClientLog::Heard heard =
       client_log_.line(at, tally_.lines, client, event, fields, clients_.source());

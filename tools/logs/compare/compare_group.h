@@ -178,6 +178,7 @@ class Group {
   /// Why lines are missing, and whether they are those of a history.
   std::vector<std::pair<std::string, bool>> missed_;
   ClientLog client_log_;
+  ForeignWriteReader lifetimes_;  // by the clients' logs, for the gaps in those of the servers
   ClockSteps clock_steps_;
   std::int64_t wall_ns_ = 0;      // the wall-clock time at which the current history's clock is 0
   checker::Operation operation_;  // the operation of the current line

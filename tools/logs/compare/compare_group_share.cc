@@ -13,6 +13,8 @@ namespace {
 
 /// The replicas of a cluster that is being stopped all end within this time.
 constexpr Micros shutdown_max_us = 2'000'000;
+/// A request reaches its server within this time.
+constexpr Micros request_way_max_us = 1'000'000;
 
 }  // namespace
 
@@ -80,9 +82,18 @@ std::vector<Interval> Group::unseen_times() const {
 
 void Group::allow_for_foreign_writes() {
   const std::vector<Interval> gaps = log_.gaps(Level::info);
+  // A server without a disk forgets its keys when it is killed. A gap must not hide that.
+  const Verb verb = phase() == 1 || phase() == 2 ? Verb::put : Verb::update;
   for (const Interval& gap : gaps) {
-    logged_.allow_for(
-        {.source = ForeignWrite::Source::gap, .visible_from = gap.begin, .done_at = gap.end});
+    logged_.allow_for({.source = ForeignWrite::Source::gap,
+                       .verb = verb,
+                       .visible_from = gap.begin,
+                       .done_at = gap.end});
+  }
+  for (ForeignWriteReader::Found found : lifetimes_.found()) {
+    if (log_.has_gap(0, {found.logged_at, found.logged_at + request_way_max_us})) {
+      logged_.allow_for(std::move(found.write));
+    }
   }
   // Redis and memcached writes normally count as writes of other clients, which can explain a
   // wrong-looking answer. But if the history's own clients used these protocols, the writes are

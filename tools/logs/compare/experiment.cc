@@ -95,7 +95,8 @@ bool is_explained_by_others(const Group& run, const Outcome& put, const Outcome&
            write.verb != (read.status == Status::ok ? Verb::erase : Verb::put) &&
            write.visible_from <= read.when.end && write.done_at >= put.when.begin;
   };
-  return run.log().has_gap(0, {put.when.begin, read.when.end}) ||
+  const bool is_forgotten = run.phase() <= 2 && read.status == Status::not_found;
+  return (!is_forgotten && run.log().has_gap(0, {put.when.begin, read.when.end})) ||
          std::ranges::any_of(run.share().written_by_others, explains);
 }
 

@@ -65,6 +65,9 @@ void ServerLives::line(Micros at, const LogWriterName& writer, Event event,
   if (is_milestone && events_++ < events_max) {
     lines.events.push_back({at, kind, std::string{fields}});
   }
+  if (kind == Event::skips_lines || kind == Event::skipped_lines || kind == Event::started) {
+    lines.in_gap_from[at] = kind == Event::skips_lines;
+  }
   if (is_milestone || lines.window_ended || std::abs(at - lines.window_began) > line_window_us) {
     lines.window_ended = is_milestone || lines.times.empty();
     lines.window_began = at;
@@ -146,7 +149,10 @@ void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool dura
     const Micros next = i + 1 < lives.size() ? lives[i + 1].when.begin : INT64_MAX;
     const auto behind = std::ranges::lower_bound(lines.times, next);
     const Micros last = behind == lines.times.begin() ? next : *std::prev(behind);
-    lives[i].when.end = lives[i].stopped ? lives[i].when.end : last;
+    // In a gap, a server without a disk logs nothing. So it may have served until its restart.
+    const bool is_silent =
+        !durable && next != INT64_MAX && std::prev(lines.in_gap_from.lower_bound(next))->second;
+    lives[i].when.end = lives[i].stopped ? lives[i].when.end : is_silent ? next - 1 : last;
     lives[i].restarts_at = next;
   }
   lives_.append_range(lives);

@@ -76,6 +76,7 @@ class ServerLives {
     std::vector<Micros> times;
     Micros window_began = 0;
     bool window_ended = true;
+    std::map<Micros, bool> in_gap_from{{INT64_MIN, false}};  // has the times at which that changes
   };
 
   void add_lives(const LogWriterName& writer, Lines& lines, bool durable);

@@ -24,7 +24,9 @@ std::string set_back_text(const Interval& when) {
 void ClockSteps::add(Micros at, std::string_view text, const LineHead& head, std::uint64_t line) {
   const bool of_clients = head.author == Author::client;
   // Simulated clients have no name. The log's own thread writes `dropped_lines`, out of order.
-  if ((of_clients && head.name.empty()) || head.id == Event::dropped_lines) {
+  // A request in a gap is logged at its end, with the time of its arrival.
+  if ((of_clients && head.name.empty()) || head.id == Event::dropped_lines ||
+      (head.id == Event::request && text.ends_with(" late=yes"))) {
     return;
   }
   Writer& writer = writers_[{head.author, head.node}];

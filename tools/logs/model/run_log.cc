@@ -93,8 +93,9 @@ std::vector<Change> RunLog::observe(const Step& step) {
 // --- gaps ----------------------------------------------------------------------------------------
 
 void RunLog::on_gap(const Step& step) {
-  const auto level = [&step] {
-    return field_of(step, "of") == "debug" ? Level::debug : Level::info;
+  const auto level = [&step]() -> std::optional<Level> {
+    const std::string_view of = field_of(step, "of");
+    return of == "all" ? std::nullopt : std::optional{of == "debug" ? Level::debug : Level::info};
   };
   if (step.id == Event::skips_lines) {
     gaps_.push_back({{step.at, INT64_MAX}, INT64_MAX, step.node, level()});
@@ -103,7 +104,7 @@ void RunLog::on_gap(const Step& step) {
                   step.at - static_cast<Micros>(number_in(step, "quiet_us")),
                   step.node,
                   level()};
-    if (!end_gaps(gap)) {
+    if (!end_gaps(gap, Levels::same)) {
       // The gap's beginning is unknown so far, because its `skips_lines` line is in a missing file.
       gaps_.push_back(gap);
     }
@@ -113,23 +114,24 @@ void RunLog::on_gap(const Step& step) {
     gaps_.push_back({{started_at_[step.node], step.at}, step.at, step.node});
   } else if (step.id == Event::started) {
     started_at_[step.node] = step.at;
-    end_gaps({{0, step.at}, step.at, step.node});
+    end_gaps({{0, step.at}, step.at, step.node}, Levels::any);
   } else if (step.id == Event::replica_ended ||
              (step.id == Event::fault_begins && fault_in(step.rest).kind == Fault::Kind::pause)) {
     // A gap is a time in which a server leaves lines out of its log, and the server normally logs
     // the end of the gap. A dead or paused server can't log that end. But such a server produces no
     // lines that could be missing, so its open gaps end here.
-    end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))});
+    end_gaps({{0, INT64_MAX}, step.at, static_cast<std::uint32_t>(number_in(step, "on"))},
+             Levels::any);
   }
 }
 
-/// Ends each open gap (a time in which a server skips log lines) that has the node and level of
+/// Ends each open gap (a time in which a server skips log lines) that has the node of
 /// `end`, and copies the times from `end`. Returns false if no such gap is open.
-bool RunLog::end_gaps(const Gap& end) {
+bool RunLog::end_gaps(const Gap& end, Levels levels) {
   bool found = false;
   for (Gap& gap : gaps_) {
     if (gap.node == end.node && gap.when.end == INT64_MAX &&
-        (!end.level || gap.level == end.level)) {
+        (levels == Levels::any || gap.level == end.level)) {
       gap.when.end = end.when.end;
       gap.last_at = std::min(gap.last_at, end.last_at);
       found = true;

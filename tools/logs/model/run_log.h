@@ -76,7 +76,8 @@ class RunLog {
   using Refusal = std::tuple<MessageKind, std::uint32_t, std::uint32_t, std::string, std::uint64_t>;
 
   void on_gap(const Step& step);
-  bool end_gaps(const Gap& end);
+  enum class Levels : std::uint8_t { same, any };
+  bool end_gaps(const Gap& end, Levels levels);
   void on_refusal(const Step& step, MessageKind kind);
 
   TimeReader time_;

@@ -303,7 +303,10 @@ void ServerText::describe_changes(const Step& step) {
 void ServerText::describe_log(const Step& step) {
   Node& node = nodes_[step.node];
   const auto count = [&step](std::string_view name) { return number_in(step, name); };
-  const char* const lines = field_of(step, "of") == "debug" ? "steps" : "requests and answers";
+  const std::string_view of = field_of(step, "of");
+  const char* const lines = of == "debug" ? "steps"
+                            : of == "all" ? "operations"
+                                          : "requests and answers";
   if (step.id == Event::started || step.id == Event::start) {
     if (node.runs) {
       add(step, "gap", "its log file has no stop, and may lack its last lines");
@@ -324,7 +327,9 @@ void ServerText::describe_log(const Step& step) {
   } else if (step.id == Event::sync) {
     node.synced_before = std::exchange(node.synced_at, step.at);
   } else if (step.id == Event::skips_lines) {
-    add(step, "gap", fmt::format("begins: under load, its log skips {}", lines));
+    add(step, "gap",
+        fmt::format("begins: {} skips {}",
+                    of == "all" ? "its log is full, and" : "under load, its log", lines));
   } else if (step.id == Event::skipped_lines) {
     add(step, "gap", fmt::format("ends: its log lacks {} lines of {}", count("count"), lines));
   } else if (step.id == Event::dropped_lines) {

@@ -74,6 +74,10 @@ void add_to(std::vector<Part>& parts, Part part) {
   }
 }
 
+bool is_in_gap(const std::vector<Interval>& gaps, const Interval& when) {
+  return std::ranges::any_of(gaps, [&when](const Interval& gap) { return overlap(gap, when); });
+}
+
 bool fill_half_of(const std::vector<Interval>& times, const Interval& when) {
   Micros filled = 0;
   for (auto each = std::ranges::upper_bound(times, when.begin, {}, &Interval::end);
@@ -446,6 +450,9 @@ Part Causes::cause_at(const Moment& moment, const Stretch& stretch) const {
                 .or_else([&] { return by_disks(moment); })
                 .or_else([&] { return by_leader(moment); });
   }
+  if (!cause && stretch.is_on_the_way && is_in_gap(run_.gaps, stretch.when)) {
+    return {.what = "not logged", .logged = false};  // a server may have had another attempt
+  }
   Part part = cause.value_or(stretch.usual);
   if (part.waits != 0 && part.waits != part.node) {
     add_reason(moment, part);
@@ -527,6 +534,12 @@ std::string Causes::explain(const Notable& operation, const std::vector<Step>& s
   }
   text += shown > 0 ? "." : "";
   text += not_logged >= 5 ? " Not logged: " + length_text(not_logged) + "." : "";
+  const auto is_request = [](const Step& step) {
+    return step.node > 0 && step.duty == Duty::request;
+  };
+  if (is_in_gap(run_.gaps, whole) && std::ranges::none_of(steps, is_request)) {
+    text += " The request is not logged by any server: their logs have a gap at that time.";
+  }
   return text;
 }
 

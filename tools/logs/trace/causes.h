@@ -25,7 +25,8 @@ class Causes {
     Timeline timeline;
     std::vector<KeyInDoubt> doubts;
     std::vector<Wait> waits;
-    Micros zero = 0;  // the moment that explanations call "0 s"
+    std::vector<Interval> gaps{};  // in which requests and answers may be missing
+    Micros zero = 0;               // the moment that explanations call "0 s"
   };
   explicit Causes(Run run);
 

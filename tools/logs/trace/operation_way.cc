@@ -52,7 +52,9 @@ class Walk {
   /// Describes the stretch `when`, which ends at the step with the index `next`.
   Stretch before(std::size_t next, const Interval& when) const {
     if (stage_ == Stage::on_the_way) {
-      return on_the_way(next, when);
+      Stretch stretch = on_the_way(next, when);
+      stretch.is_on_the_way = true;
+      return stretch;
     }
     return {when, asked_, stage_ == Stage::decided,
             stage_ == Stage::asked    ? until_begun(next)

@@ -36,6 +36,7 @@ struct Stretch {
   /// The outcome is already decided, so faults of other nodes no longer delay the operation.
   bool decided = false;
   Part usual;  // the normal wait at this point, used if no fault or logged wait explains the time
+  bool is_on_the_way = false;  // by the logs, no server has the request
 };
 
 /// Returns stretches that together cover `whole`. Steps outside `whole` are ignored.

@@ -91,7 +91,8 @@ Result<> look_in(logs::Group& run, const std::string& op, std::vector<Found>& al
     return close_ups.error();
   }
   Found found{std::move(close_ups->front()), run.name(), zero_text(run)};
-  if (has_servers(found) || (!seen.empty() && !found.close_up.steps.empty())) {
+  const bool has_gaps = !run.log().gaps(Level::info).empty();
+  if (has_servers(found) || (!seen.empty() && (has_gaps || !found.close_up.steps.empty()))) {
     all.push_back(std::move(found));
   }
   return {};
@@ -99,7 +100,8 @@ Result<> look_in(logs::Group& run, const std::string& op, std::vector<Found>& al
 
 /// Searches all logs for an operation that belongs to no run. That happens if the client reached no
 /// server, or if the server's log is missing.
-Result<Found> look_everywhere(const std::vector<std::string>& folders, const std::string& op) {
+Result<Found> look_everywhere(const std::vector<std::string>& folders, const std::string& op,
+                              bool has_gaps) {
   std::vector<std::string> files;
   for (const std::string& folder : folders) {
     const std::string examples = std::filesystem::path{folder} / logs::examples_folder / "";
@@ -119,10 +121,12 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
                   [](const logs::Step& step) { return step.author != logs::Author::client; });
   }
   if (found.close_up.steps.empty()) {
-    return Error{files.empty() ? "there are no logs in " + folders.front() +
-                                     ": name a folder with *.log files"
-                               : "no log line has the operation ID " + escaped(op) +
-                                     ": use --slowest 10 instead of --op to list some IDs"};
+    return Error{
+        files.empty()
+            ? "there are no logs in " + folders.front() + ": name a folder with *.log files"
+            : "no log line has the operation ID " + escaped(op) +
+                  (has_gaps ? ". Requests in the gaps of the servers' logs are not logged" : "") +
+                  ": use --slowest 10 instead of --op to list some IDs"};
   }
   return found;
 }
@@ -132,13 +136,15 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
 Result<> trace_one(const std::vector<std::string>& folders, const std::string& op,
                    const std::string& html) {
   std::vector<Found> all;
+  bool has_gaps = false;
   for (logs::Group& run : runs_in(folders)) {
     if (const Result<> looked = look_in(run, op, all); !looked) {
       return looked.error();
     }
+    has_gaps = has_gaps || !run.log().gaps(Level::info).empty();
   }
   if (all.empty()) {
-    Result<Found> found = look_everywhere(folders, op);
+    Result<Found> found = look_everywhere(folders, op, has_gaps);
     if (!found) {
       return found.error();
     }
