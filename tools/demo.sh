@@ -100,7 +100,7 @@ run_clients() {
   fi
 }
 
-# is_brief PHASE: a single server has only one of the faults, and its load logs about 60 MB a second.
+# is_brief PHASE: a single server has only one of the faults, and its history grows fastest.
 is_brief() {
   [ "$1" -le 2 ] && [ -z "${QUINTET_DEMO_SECONDS:-}${QUINTET_DEMO_SCENARIO:-}" ]
 }
