@@ -26,18 +26,44 @@ std::uint32_t line_end_bytes(ByteView lines, std::size_t at) {
   return at + 1 < lines.size() && lines[at] == '\r' && lines[at + 1] == '\n' ? 2 : 0;
 }
 
-/// Whether `lines` begins with a plain line. If so, sets `line`.
-bool read_plain(ByteView lines, PlainRequest& line) {
+/// A client counts its requests, so an ID mostly differs from the last one only in its last digit.
+/// Comparing them takes a fifth of the instructions of parsing.
+bool read_similar_id(ByteView lines, const PlainRequest& last, PlainRequest& line) {
+  const std::size_t size = last.id_text.size();
+  // Beyond these numbers, another digit could be a leading zero, or overflow.
+  if (last.sequence < 10 || last.sequence > UINT64_MAX - 10 || lines.size() < size) {
+    return false;
+  }
+  const std::size_t digit_at = size - 2;
+  const unsigned digit = static_cast<unsigned>(lines[digit_at]) - '0';
+  if (digit > 9 || lines[size - 1] != ' ' ||
+      std::memcmp(lines.data(), last.id_text.data(), digit_at) != 0) {
+    return false;
+  }
+  line.id_text = {lines.data(), size};
+  line.client = last.client;
+  line.sequence = last.sequence - (static_cast<unsigned>(last.id_text[digit_at]) - '0') + digit;
+  return true;
+}
+
+/// False if `lines` begins with an invalid ID.
+bool read_id(ByteView lines, PlainRequest& line) {
   line.id_text = line.client = {};
   line.sequence = 0;
-  if (lines.starts_with('@')) {
-    ByteView rest = lines.substr(1);
-    if (!take_id_parts(rest, line.client, line.sequence) || rest.empty()) [[unlikely]] {
-      return false;
-    }
-    line.id_text = {lines.data(), lines.size() - rest.size() + 1};
-    lines.remove_prefix(line.id_text.size());
+  if (!lines.starts_with('@')) {
+    return true;
   }
+  ByteView rest = lines.substr(1);
+  if (!take_id_parts(rest, line.client, line.sequence) || rest.empty()) [[unlikely]] {
+    return false;
+  }
+  line.id_text = {lines.data(), lines.size() - rest.size() + 1};
+  return true;
+}
+
+/// Whether a plain request follows the ID that `line` has already. If so, sets the rest of `line`.
+bool read_get_or_put(ByteView lines, PlainRequest& line) {
+  lines.remove_prefix(line.id_text.size());
   std::uint32_t verb = 0;
   static_assert(sizeof verb == verb_bytes);
   if (lines.size() <= verb_bytes) {
@@ -79,8 +105,13 @@ bool read_plain(ByteView lines, PlainRequest& line) {
 
 [[gnu::flatten]] std::size_t read_plain_lines(ByteView lines, std::span<PlainRequest> requests) {
   std::size_t count = 0;
-  while (count < requests.size() && read_plain(lines, requests[count])) {
-    lines.remove_prefix(requests[count++].bytes);
+  for (PlainRequest& line : requests) {
+    const bool has_similar_id = count > 0 && read_similar_id(lines, requests[count - 1], line);
+    if (!(has_similar_id || read_id(lines, line)) || !read_get_or_put(lines, line)) {
+      break;
+    }
+    lines.remove_prefix(line.bytes);
+    ++count;
   }
   return count;
 }

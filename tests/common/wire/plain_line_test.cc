@@ -98,6 +98,41 @@ BOOST_AUTO_TEST_CASE(a_plain_line_is_read_as_any_other) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(an_id_is_read_alike_after_any_other) {
+  const char* const ids[] = {"",
+                             "@c.0 ",
+                             "@c.1 ",
+                             "@c.10 ",
+                             "@c.19 ",
+                             "@c.20 ",
+                             "@d.11 ",
+                             "@c.1x ",
+                             "@c.1: ",
+                             "@c.1/ ",
+                             "@c.111 ",
+                             "@c.11",
+                             "@c.01 ",
+                             "@c.02 ",
+                             "@c.18446744073709551610 ",
+                             "@c.18446744073709551616 "};
+  for (const char* const first : ids) {
+    for (const char* const second : ids) {
+      const Bytes lines[] = {fmt::format("{}GET a\n", first), fmt::format("{}GET b\n", second)};
+      const Bytes both = lines[0] + lines[1];
+      std::array<PlainRequest, 1> alone;
+      std::array<PlainRequest, 2> read;
+      const std::size_t count = read_plain_lines(both, read);
+      BOOST_TEST(
+          count ==
+              (read_plain_lines(lines[0], alone) == 0 ? 0 : 1 + read_plain_lines(lines[1], alone)),
+          both);
+      BOOST_TEST((count < 2 || (read[1].id_text == second && read[1].client == alone[0].client &&
+                                read[1].sequence == alone[0].sequence)),
+                 both);
+    }
+  }
+}
+
 BOOST_AUTO_TEST_CASE(reading_ends_at_a_line_that_is_not_plain_or_not_whole) {
   std::array<PlainRequest, 3> read;
   BOOST_TEST(read_plain_lines("GET a\nDELETE b\nGET c\n", read) == 1U);
