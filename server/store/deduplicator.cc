@@ -30,7 +30,7 @@ class IdHasher {
       hash_group(client, sequence / neighbours);
     }
     const auto place = static_cast<std::uint32_t>(sequence % neighbours);
-    return {.tag = hash_.low64 ^ place, .bucket = static_cast<std::uint32_t>(hash_.high64) ^ place};
+    return {.tag = hash_.tag ^ place, .bucket = hash_.bucket ^ place};
   }
 
  private:
@@ -38,7 +38,11 @@ class IdHasher {
   [[gnu::noinline, gnu::flatten]] void hash_group(ByteView client, std::uint64_t group) {
     const XXH128_hash_t name = XXH3_128bits_withSeed(client.data(), client.size(), seed_);
     const std::array<std::uint64_t, 3> id{name.low64, name.high64, group};
-    hash_ = XXH3_128bits_withSeed(id.data(), sizeof id, seed_);
+    const XXH128_hash_t hash = XXH3_128bits_withSeed(id.data(), sizeof id, seed_);
+    // The upper bits choose the shard. A client's groups take turns, so its IDs fill them evenly.
+    hash_ = {.tag = hash.low64,
+             .bucket = static_cast<std::uint32_t>((name.high64 + group) * IdTable::capacity_max +
+                                                  hash.high64 % IdTable::capacity_max)};
     client_ = client;
     group_ = group;
   }
@@ -46,7 +50,7 @@ class IdHasher {
   const std::uint64_t seed_;
   ByteView client_;
   std::uint64_t group_ = UINT64_MAX;  // no ID is in this one
-  XXH128_hash_t hash_{};
+  IdHash hash_;
 };
 
 [[gnu::flatten]] std::uint32_t hash_of_put(ByteView key, ByteView value) {

@@ -56,11 +56,11 @@ def test_each_new_id_is_executed_and_each_retry_gets_the_first_answer(box, ids_o
 
 
 @pytest.mark.ci
-def test_a_write_is_remembered_after_a_million_others_in_48_bytes_each(box):
+def test_a_write_is_remembered_after_a_million_others_in_24_bytes_each(box):
     server = start_server(box, 1, log_level="warn")
     link = box.keep(server.connect("tcp"))
     first = answers_to(link, ["@quiet.1 REV PUT k old"])
     before_kib = memory_kib(server.pid)
     answers_to(link, [f"@{'busy' * 10}.{number} PUT k new" for number in range(1, 1_000_001)])
-    assert (memory_kib(server.pid) - before_kib) * 1024 < 48 * 1_000_000
+    assert (memory_kib(server.pid) - before_kib) * 1024 < 24 * 1_000_000
     assert answers_to(link, ["@quiet.1 REV PUT k old", "@quiet.2 GET k"]) == [*first, "VALUE new"]

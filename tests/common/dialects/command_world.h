@@ -23,8 +23,11 @@ class WorldStore final : public LocalService {
   void submit(const Command& command, Done done) override {
     waiting.emplace_back(command, std::move(done));
   }
-  LocalService* local() override { return late ? nullptr : this; }
-  ReplyView execute(const Command& command) override { return store.apply(command); }
+  LocalService* local() override { return late && !is_near ? nullptr : this; }
+  ReplyView execute(const Command& command) override {
+    answered += late ? 1 : 0;
+    return store.apply(command);
+  }
   std::size_t execute_plain(std::span<const PlainRequest> requests,
                             PlainAnswers& answers) override {
     return is_near ? store.try_plain(requests, answers) : 0;
@@ -71,7 +74,7 @@ class WorldStore final : public LocalService {
   }
 
   const bool late;
-  bool is_near = false;     // requests go to the store directly
+  bool is_near = false;     // requests go to the store directly, even if it is late
   bool is_replica = false;  // a late one that gives views
   FeatureLevel level = newest_feature_level;
   Store store;

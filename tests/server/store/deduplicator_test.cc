@@ -63,7 +63,8 @@ struct World {
 /// Sends new writes with the IDs of `draw`, and retries of recent ones. The model is a list of the
 /// first replies. The shards fill unevenly, so it retries only within 3/4 of the table's size.
 void check_against_model(const std::function<Origin(Random&, std::uint64_t)>& draw) {
-  constexpr std::size_t entries_max = 16'384;
+  constexpr std::size_t entries_max =
+      65'536;  // neighbours share a shard, so a smaller one is too uneven
   for (const std::uint64_t seed : {1U, 2U}) {
     World world{{.entries_max = entries_max, .seed = seed}};
     Random random{seed};
@@ -244,6 +245,14 @@ BOOST_AUTO_TEST_CASE(the_writes_of_a_thousand_busy_clients_are_executed_once) {
     const std::uint64_t client = random.below(1000);
     return Origin{.client = std::to_string(client), .sequence = ++last[client]};
   });
+}
+
+BOOST_AUTO_TEST_CASE(the_ids_of_one_client_fill_the_whole_table_before_one_is_forgotten) {
+  World world{{.entries_max = 4096}};
+  for (std::uint64_t sequence = 16; sequence < 16 + 4096; ++sequence) {
+    world.ask(put("c", sequence));
+  }
+  BOOST_TEST(world.once.entries() == 4096U);
 }
 
 BOOST_AUTO_TEST_CASE(a_client_returns_after_100000_others) {
