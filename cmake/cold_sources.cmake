@@ -1,11 +1,10 @@
-# Sources whose speed hardly matters: flags, the clients' prompt, status pages, and tools that mostly wait. A release build
+# Sources whose speed hardly matters: flags, status pages, and tools that mostly wait. A release build
 # compiles them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
 # At -Og, GCC takes the move of an empty std::optional for a read of its value, and can't inline what xxHash demands.
 set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # Beginnings of paths.
-set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_client_main
-  phase1_sockets/tcp_client phase1_sockets/udp_client
+set(cold_paths phase1_sockets/client/tcp_client_main phase1_sockets/client/udp_client_main phase2_rpc/console/rpc_client_main
   server/access/ server/http/ server/dialects/redis_info server/server server/time_watch
   common/os/flags common/os/process/ common/os/request_display
   common/os/sockets/announced_address common/os/sockets/certificate_
@@ -18,8 +17,7 @@ set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_clie
   tools/logs/files/log_files tools/logs/compare/close_up tools/logs/compare/compare_command tools/logs/compare/script/script_table
   tools/logs/compare/compare_table tools/logs/compare/experiment tools/logs/compare/report tools/logs/compare/run_words)
 # Among those, what each request of a load or each line of a log passes through.
-set(hot_paths common/client/line_codec phase1_sockets/client/client_channel phase1_sockets/client/client_driver
-  common/os/process/descriptor common/os/process/this_thread tools/cluster/faults/fault_proxy
+set(hot_paths common/os/process/descriptor common/os/process/this_thread tools/cluster/faults/fault_proxy
   tools/logs/model/step)
 
 # cold_sources(VARIABLE SOURCE...): the cold ones. A project that contains Quintet chooses its own optimization.

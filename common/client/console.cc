@@ -129,9 +129,9 @@ Result<> parse(std::string_view line, wire::LineRequest& request) {
 }
 
 /// Wraps `words`, and keeps `tail` in one piece behind them, so that a person can copy a value.
-std::string result_lines(const std::string& words, const std::string& tail, std::size_t columns) {
+std::string result_lines(std::string words, const std::string& tail, std::size_t columns) {
   if (columns == 0) {
-    return words + tail + "\n";
+    return std::move(words) + tail + "\n";
   }
   constexpr std::size_t indent = 4;
   const std::size_t words_end = words.find_last_not_of(' ') + 1;
@@ -261,11 +261,7 @@ bool Console::run_group(std::string_view title, std::string_view group) {
 
 /// Returns the reason for the end, in one word.
 std::string_view Console::run_typed() {
-  while (!terminal_.ended()) {
-    const auto line = terminal_.read_line(prompt);
-    if (!line) {
-      break;
-    }
+  while (const auto line = terminal_.read_line(prompt)) {
     ++lines_;
     if (!run_line(*line)) {
       refuse_line_after_exit();
@@ -407,35 +403,35 @@ void Console::log_stop(std::string_view reason) {
 }
 
 void Console::log_request(const Command& command) {
-  wire::LogFields fields;
-  fields.add(wire::Event::request)
+  fields_.clear();
+  fields_.add(wire::Event::request)
       .add("op", wire::id_of(command))
       .add("verb", name_of(command.verb));
-  for_each_argument(command, std::bind_front(add_value, std::ref(fields)));
+  for_each_argument(command, std::bind_front(add_value, std::ref(fields_)));
   if (command.lives_ms != 0) {
-    fields.add("lives_ms", command.lives_ms);
+    fields_.add("lives_ms", command.lives_ms);
   }
   if (options_.logs_method) {
-    fields.add("method", spec_of(command.verb).method.name);
+    fields_.add("method", spec_of(command.verb).method.name);
   }
-  events_.event(Level::info, fields.text());
+  events_.event(Level::info, fields_.text());
 }
 
 void Console::log_result(const Command& command, const CallResult& result, Duration took) {
   const bool answered = result.outcome == Outcome::answered;
-  wire::LogFields fields;
-  fields.add(event_of(result.outcome))
+  fields_.clear();
+  fields_.add(event_of(result.outcome))
       .add("op", wire::id_of(command))
       .add("result", name_of(status_of(result)))
       .add("us", took.count());
   if (answered && answers_with_value(command.verb) && result.reply.status == Status::ok) {
-    add_value(fields, "value", result.reply.value);
+    add_value(fields_, "value", result.reply.value);
   }
   const std::string& why = answered ? result.reply.why : result.why;
   if (!why.empty()) {
-    fields.add("why", why);
+    fields_.add("why", why);
   }
-  events_.event(answered ? Level::info : Level::warn, fields.text());
+  events_.event(answered ? Level::info : Level::warn, fields_.text());
 }
 
 void Console::print_result(const Command& command, const CallResult& result, Duration took) {
@@ -443,7 +439,8 @@ void Console::print_result(const Command& command, const CallResult& result, Dur
   const std::string time = "(" + duration_text(took) + ")";
   if (result.outcome == Outcome::answered && !result.reply.value.empty()) {
     const std::string value = answer_text(command.verb, result.reply);
-    return terminal_.print(result_lines(line, value + "  " + time, options_.window_columns()));
+    return terminal_.print(
+        result_lines(std::move(line), value + "  " + time, options_.window_columns()));
   }
   switch (result.outcome) {
     case Outcome::answered:
@@ -462,7 +459,7 @@ void Console::print_result(const Command& command, const CallResult& result, Dur
       break;
   }
   line += result.advice.empty() ? "" : ". " + result.advice;
-  terminal_.print(result_lines(line + "  ", time, options_.window_columns()));
+  terminal_.print(result_lines(std::move(line) + "  ", time, options_.window_columns()));
 }
 
 void Console::print_totals() {

@@ -22,6 +22,7 @@
 #include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
+#include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
 
 namespace kv::client {
@@ -97,6 +98,7 @@ class Console {
   Terminal& terminal_;
   EventSink& events_;
   std::function<Instant()> now_;
+  wire::LogFields fields_;  // of a request or a result; it keeps its memory for the next one
   std::string session_;
   std::uint64_t sessions_ = 1;
   std::uint64_t operations_ = 0;

@@ -229,10 +229,10 @@ std::optional<std::string_view> StandardTerminal::ended() const {
 }
 
 std::string_view StandardTerminal::unread() {
-  if (!keyboard_ && buffer_.empty() && readable_now(input_)) {
+  if (!keyboard_ && unread_.empty() && readable_now(input_)) {
     fill_buffer();
   }
-  return buffer_;
+  return unread_;
 }
 
 /// False when the client should end.
@@ -286,23 +286,24 @@ std::optional<std::string> StandardTerminal::read_plain_line() {
   std::string line;
   bool any = false;
   for (;;) {
-    if (buffer_.empty() && !fill_buffer()) {
+    if (unread_.empty() && !fill_buffer()) {
       return any && !ended() ? std::optional{line} : std::nullopt;
     }
     any = true;
-    const std::size_t length = std::min(buffer_.find(line_end_), buffer_.size());
+    const std::size_t length = std::min(unread_.find(line_end_), unread_.size());
     const std::size_t bytes_left = input_line_bytes_max + 1 - line.size();
-    line.append(buffer_, 0, std::min(length, bytes_left));
-    const bool whole = length < buffer_.size();
-    buffer_.erase(0, whole ? length + 1 : length);
+    line.append(unread_, 0, std::min(length, bytes_left));
+    const bool whole = length < unread_.size();
+    unread_.remove_prefix(whole ? length + 1 : length);
     if (whole) {
       return line;
     }
   }
 }
 
-/// False at the end of input, or when the client should end.
+/// Call it when nothing is unread. False at the end of input, or when the client should end.
 bool StandardTerminal::fill_buffer() {
+  buffer_.clear();
   // A long first line may have a CR within it. Its LF must be seen before CR counts as a line end.
   const auto wants_more = [this] {
     return buffer_.empty() || (line_end_ == '\0' && buffer_.find('\n') == buffer_.npos &&
@@ -325,7 +326,8 @@ bool StandardTerminal::fill_buffer() {
         buffer_.find('\n') == buffer_.npos && buffer_.find('\r') < buffer_.size() - 1;
     line_end_ = old_mac ? '\r' : '\n';
   }
-  return !buffer_.empty();
+  unread_ = buffer_;
+  return !unread_.empty();
 }
 
 }  // namespace kv::client

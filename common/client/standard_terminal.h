@@ -60,7 +60,8 @@ class StandardTerminal final : public Terminal {
   bool output_given_up_ = false;
   bool input_ended_ = false;
   wire::TextDecoder decoder_;  // for pipes and files, which may begin with a byte-order mark
-  std::string buffer_;         // decoded, not returned yet
+  std::string buffer_;         // decoded
+  std::string_view unread_;    // the end of buffer_, which is not returned yet
   char line_end_ = '\0';       // not known yet
 
   std::unique_ptr<Keyboard> keyboard_;  // if the input is a terminal

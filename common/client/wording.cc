@@ -61,7 +61,7 @@ std::string answer_text(Verb verb, const Reply& reply) {
 
 std::string duration_text(Duration duration) {
   const auto us = static_cast<double>(duration.count());
-  return us < 1000  ? fmt::format("{:.0f} us", us)
+  return us < 1000  ? std::to_string(duration.count()) + " us"
          : us < 1e6 ? fmt::format("{:.2f} ms", us / 1e3)
                     : fmt::format("{:.2f} s", us / 1e6);
 }

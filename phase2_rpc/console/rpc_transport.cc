@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include <boost/asio/io_context.hpp>
+
 #include "common/client/advice.h"
 #include "common/client/end_signal.h"
 #include "common/core/check.h"
@@ -154,7 +156,7 @@ CallResult RpcTransport::await(Request request, Duration timeout, Duration start
     }
     const Instant wake = std::min(
         {notice.due(), now + signal_check_interval, now < start_deadline ? start_deadline : never});
-    loop_->run_some(wake - now);
+    loop_->io().run_one_for(wake - now);  // run_some() would ask the kernel once more
   }
   return *std::move(ended);
 }

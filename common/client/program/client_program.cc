@@ -26,6 +26,11 @@
 namespace kv::client {
 namespace {
 
+/// False for a pipe, a socket and a terminal, where a read or write can wait for a long time.
+bool is_file(int descriptor) {
+  return lseek(descriptor, 0, SEEK_CUR) >= 0;
+}
+
 /// People read the log beside the answers, and a client may be killed while it waits. So this
 /// writes each line at once.
 class LogEvents final : public EventSink {
@@ -33,7 +38,9 @@ class LogEvents final : public EventSink {
   LogEvents(host::Log& log, std::string program) : writer_(log), program_(std::move(program)) {}
   void event(Level level, std::string_view fields) override {
     writer_.write(level, fields);
-    writer_.flush();
+    if (!holds_answers_ || !fields.starts_with(wire::event_field(wire::Event::answer))) {
+      writer_.flush();
+    }
   }
   /// Writes to standard error, so that a script still reads one line for each operation.
   void report(std::string_view text) override { host::print_message(program_, text); }
@@ -41,6 +48,8 @@ class LogEvents final : public EventSink {
  private:
   host::LogWriter writer_;
   std::string program_;
+  /// With two files, nothing waits between an answer and the next line. So they share one write.
+  const bool holds_answers_ = is_file(STDIN_FILENO) && is_file(STDOUT_FILENO);
 };
 
 /// Names this run. The time (UTC, as in the log) helps people to find it, and a random part keeps

@@ -49,6 +49,9 @@ struct FakeTransport final : Transport {
 
 struct FakeTerminal final : Terminal {
   std::optional<std::string> read_line(std::string_view prompt) override {
+    if (ended()) {
+      return std::nullopt;
+    }
     prompts.emplace_back(prompt);
     if (lines.empty()) {
       return std::nullopt;
