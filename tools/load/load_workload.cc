@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <random>
 #include <utility>
 
@@ -146,12 +148,20 @@ void Workload::begin_marked(ClientState& client) const {
   if (std::exchange(client.expired, false)) [[unlikely]] {
     client.id = client.id.substr(0, client.id.find('_')) + "_" + std::to_string(++client.sessions);
   }
-  const std::string id = "@" + client.id + "." + std::to_string(sequence) + " ";
+  std::array<char, 2 * origin_part_bytes_max> text;  // a string would allocate for each request
+  check(client.id.size() <= origin_part_bytes_max);
+  text[0] = '@';
+  char* end = std::ranges::copy(client.id, text.data() + 1).out;
+  *end++ = '.';
+  end = std::to_chars(end, &text.back(), sequence).ptr;
+  *end++ = ' ';
+  const ByteView id{text.data(), end};
   client.scratch.requests += id;
   client.scratch.answers += id;
 }
 
-Batch Workload::mark(ClientState& client, const Batch& plain) const {
+/// A server needs only about 1,000 instructions for a request, so each call here counts.
+[[gnu::flatten]] Batch Workload::mark(ClientState& client, const Batch& plain) const {
   client.scratch.clear();
   for (std::size_t i = 0; i < plain.count; ++i) {
     begin_marked(client);
