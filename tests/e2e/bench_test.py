@@ -43,13 +43,15 @@ GROUPS = {
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
     "lifetime": (2, ["peak disk space, MB N", "restart, s N", "skipped etcd:"]),
     "overload": (9, ["capacity, writes a second N N N", "phase 3, successful / capacity N", "skipped etcd:"]),
-    "rpc": (0, ["quiet N", "asleep N", "ours N", "$ quintet bench --target", "skipped the RPC peers:"]),
-    "pipelines": (13, ["Processor time, us a command ours baseline ours*8 baseline*8 redis memcached",
+    "rpc": (0, ["asleep N", "ours N", "$ quintet bench --target", "skipped the RPC peers:"]),
+    "pipelines": (14, ["Processor time, us a command ours baseline ours*8 baseline*8 redis memcached",
                        "SET with EX N N N N N -", "memcached's set with a lifetime N N N N - N",
+                       "GET, a million keys N N N N N -",
                        "The same, ours*8 / peer", "The same, baseline / peer", "The same, ours*8 / baseline*8"]),
     "baseline": (6, ["Baseline: Quintet", "Phase 2, rpc,", "baseline N", "ours / baseline N"]),
-    "tcp": (3, ["ours N", "quiet N", "redis N", "memcached N", "ours / memcached N", "Our log: lines written"]),
-    "udp": (1, ["ours N", "quiet N", "ours / memcached N"]),
+    "tcp": (8, ["ours N", "ours*8 N", "redis N", "memcached N", "ours / memcached N",
+                "TCP, 50 connections, 16 in flight, 20,000 keys", "ours*8 / redis, for the same processor time N"]),
+    "udp": (1, ["ours N", "ours / memcached N"]),
     "memory": (4, ["Memory, N items that expire:", "ours*8 N bytes an item",
                    "ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
     "connections": (1, ["memcached N bytes a connection"]),
@@ -161,7 +163,7 @@ def test_a_group_prints_its_rows(outputs, tables, group):
 
 def test_a_peer_that_is_not_installed_gives_status_1_after_the_other_rows():
     output = output_of("--groups", "tcp,pipelines", peers=(), status=1)
-    assert "Our log:" in output and "ours / redis" not in output, output
+    assert "20,000 keys" in output and "ours / redis" not in output, output
     assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
 
 
@@ -179,8 +181,9 @@ def published(box, tables):
     for figure, system in figures_of(tables, size=5000):
         run.figures[figure][system] = [1000] if figure.startswith("memory.") else [1000, 1000, 1000]
     run.figures["writes.small"]["phase 5"] = [25360, 26800, 24100]
-    run.figures["tcp.pipelined.ops_per_s"] = {system: [1000] * 7 for system in tables["pipelined"].systems} | {
-        "ours": [990] * 2 + [1200] * 5, "quiet": [990] + [1200] * 6}
+    for load, ours in ("pipelined", [990] * 2 + [1200] * 5), ("many_keys", [990] + [1200] * 6):
+        figure = run.figures[f"tcp.{load}.ops_per_server_s"]
+        figure |= {system: [1000] * 7 for system in figure} | {"ours": ours}
     run.figures["memory.5000.bytes"]["ours"] = [762]
     run.figures["failover.freeze"]["phase 5"] = [470, 470, 470]
     run.figures["pipelines.zadd"] = {"ours": [5], "ours*8": [1], "redis": [3, 4, 2]}
@@ -236,7 +239,7 @@ def test_the_readme_has_four_lines_and_each_links_to_a_section_with_a_chart(publ
 
 def test_a_rate_is_about_equal_if_its_quartiles_include_one(published):
     claims = places_in(published[0])["headlines"]
-    assert "answers about as many [pipelined" in claims and "and 1.2 times as many without" in claims, claims
+    assert "answers about as many [pipelined" in claims and "1.2 times as many with a million" in claims, claims
 
 
 def publishing(group, patch=""):
@@ -247,10 +250,11 @@ def publishing(group, patch=""):
 
 
 def test_a_published_headline_has_seven_rounds_and_request_ids():
-    output = publishing("tcp")
+    output = publishing("tcp", "run.sockets.MANY_KEYS = 20_000")
     assert " 1 in flight (ops_per_s, 2 rounds" in output and "16 in flight (ops_per_s, 7 rounds" in output, output
     assert "Settings: 7 rounds for the README's rates" in output, output
     assert re.search(r"\$ quintet bench --target line://\S+ --ids ", output), output
+    assert "20,000 keys (ops_per_s, 7 rounds" in output and "errors" not in output, output
 
 
 def test_a_published_run_repeats_a_group_that_fails_and_says_so():

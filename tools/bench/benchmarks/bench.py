@@ -14,6 +14,7 @@ from .report import Report
 
 ROOT = Path(__file__).resolve().parents[3]
 HOST = "127.0.0.1"
+MANY_KEYS = 1_000_000  # a store that is larger than the processor's caches
 
 
 @dataclass(frozen=True)

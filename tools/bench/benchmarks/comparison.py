@@ -16,6 +16,7 @@ class Load:
     clients: int
     depth: int
     rounds: int = 0  # if not the run's
+    keys: int = 0  # if not the run's
 
 
 @dataclass(frozen=True)
@@ -54,7 +55,8 @@ def _client(bench: Bench, case: Case, load: Load, seconds: float) -> Command:
 
 def _flags(bench: Bench, case: Case, load: Load, seconds: float) -> Command:
     return ["--target", case.server.target(case.scheme), *case.server.id_flags(case.scheme), *case.flags,
-            "--keys", bench.settings.keys, "--clients", load.clients, "--depth", load.depth, "--seconds", seconds]
+            "--keys", load.keys or bench.settings.keys, "--clients", load.clients, "--depth", load.depth,
+            "--seconds", seconds]
 
 
 def _summary(rounds: Rounds, name: str, figure: str) -> str:

@@ -41,8 +41,8 @@ def _headlines(report: Report) -> str:
     def values(claim: str, row: int = 0) -> dict[str, list[float]]:
         return _values(report, CLAIMS[claim], _for_each_size(report, CLAIMS[claim].rows[row])[0])
 
-    def as_many(claim: str, system: str, peer: str) -> str:
-        ratios = quotients(values(claim)[system], values(claim)[peer])
+    def as_many(figure: str, system: str, peer: str) -> str:
+        ratios = quotients(report.figures[figure][system], report.figures[figure][peer])
         factor = _two_digits(median(ratios))
         return "about as many" if factor == "1" or is_about_one(ratios) else f"{factor} times as many"
 
@@ -52,12 +52,12 @@ def _headlines(report: Report) -> str:
     page, memory = PAGES[1], values("memory")
     memory_percent = round(100 * median(quotients(memory["ours"], memory["redis"])))
     return "\n".join([
-        f"- On one core, a server answers {as_many('pipelined', 'ours', 'redis')} "
+        f"- In the same processor time, a server answers {as_many('tcp.pipelined.ops_per_server_s', 'ours', 'redis')} "
         f"[pipelined requests]({page}#pipelined-requests) as Redis, "
-        f"and {as_many('pipelined', 'quiet', 'redis')} without its request log.",
+        f"and {as_many('tcp.many_keys.ops_per_server_s', 'ours', 'redis')} with a million keys.",
         f"- A small item takes {memory_percent} % of the [memory]({page}#memory-for-an-item) that it takes in Redis.",
-        f"- Raft completes {as_many('writes', 'phase 5', 'etcd')} [durable writes]({page}#durable-writes) as etcd, "
-        f"and Paxos {as_many('writes', 'phase 4', 'etcd')}.",
+        f"- Raft completes {as_many('writes.small', 'phase 5', 'etcd')} [durable writes]({page}#durable-writes) "
+        f"as etcd, and Paxos {as_many('writes.small', 'phase 4', 'etcd')}.",
         f"- Raft [writes again]({page}#failover) {ms(1, 'phase 5')} after its leader is killed, and {ms(0, 'phase 5')} "
         f"after it falls silent. etcd needs {ms(1, 'etcd')} and {ms(0, 'etcd')}."])
 

@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from .bench import HOST, Bench
+from .bench import HOST, MANY_KEYS, Bench
 from .processes import WAIT_TIMEOUT_S, Failure
 from .redis_load import DEPTH, KEYS, KEYS_A_COMMAND, send_lines
 from .report import at_least
@@ -24,7 +24,7 @@ from .servers import (MANY_THREADS, REDIS_TOOLS, Server, installed, phase_1_name
 
 CONNECTIONS = 50  # as redis-benchmark has
 WARM_UP_PIPELINES = 5000
-TURN_SHARE = 0.4  # of --seconds: processor time varies less than a rate
+TURN_SHARE = 0.3  # of --seconds: processor time varies less than a rate
 SCRIPT = "return redis.call('get', KEYS[1])"
 
 
@@ -34,6 +34,7 @@ class Case:
     request: str  # __rand_int__ stands for a key's number
     fill: str = "set key:__rand_int__ xxx"  # runs once for each number, in an empty store
     goal: float | None = None  # the peer's time divided by ours
+    keys: int = KEYS
 
 
 REDIS_CASES = {
@@ -52,6 +53,8 @@ REDIS_CASES = {
     "publish": Case("PUBLISH to nobody", "publish channel xxx", goal=0.6),
     "dbsize": Case("DBSIZE", "dbsize", goal=0.6),
     "script": Case("A script with one GET", f"eval {shlex.quote(SCRIPT)} 1 key:__rand_int__", goal=0.8),
+    # The last case, so that no server frees these keys during another one.
+    "get_many_keys": Case("GET, a million keys", "get key:__rand_int__", goal=1, keys=MANY_KEYS),
 }
 MEMCACHED_CASES = {
     "memcached_set": Case("memcached's set with a lifetime", "set key:__rand_int__ 0 3600 3\r\nxxx\r\n", goal=1.2),
@@ -68,10 +71,10 @@ def pipelines(bench: Bench) -> None:
     ours = [start_phase_1(bench, is_baseline, threads)
             for threads in (None, MANY_THREADS) for is_baseline in bench.versions()]
     redis, memcached, rounds = start_redis(bench), start_memcached(bench), Rounds()
-    for name in REDIS_CASES:
-        _measure(bench, installed(*ours, redis), name, _prepare_redis, rounds)
     for name in MEMCACHED_CASES:
         _measure(bench, installed(*ours, memcached), name, _prepare_memcached, rounds)
+    for name in REDIS_CASES:
+        _measure(bench, installed(*ours, redis), name, _prepare_redis, rounds)
     bench.report.keep_all(rounds)
     bench.report.table("Processor time, us a command", rounds,
                        [server.name for server in installed(*ours, redis, memcached)],
@@ -111,17 +114,17 @@ def _report_ratios(bench: Bench, rounds: Rounds) -> None:
                 report.show_pairs(case.words, rounds.ratios(other or peers[name], system, name))
 
 
-def _for_each_key(bench: Bench, request: str) -> list[str]:
-    return [request.replace("__rand_int__", f"{key:012}") for key in range(bench.settings.scaled_count(KEYS))]
+def _for_each_key(bench: Bench, case: Case, request: str) -> list[str]:
+    return [request.replace("__rand_int__", f"{key:012}") for key in range(bench.settings.scaled_count(case.keys))]
 
 
 def _prepare_redis(bench: Bench, server: Server, case: Case) -> Send:
     def send(count: int) -> None:
         bench.processes.run(["redis-benchmark", "-h", HOST, "-p", port, "-q", "-n", count * DEPTH, "-P", DEPTH,
-                             "-r", bench.settings.scaled_count(KEYS), *shlex.split(case.request)],
+                             "-r", bench.settings.scaled_count(case.keys), *shlex.split(case.request)],
                             bench.load_cores, quiet=True)
 
-    port, lines = server.port("resp"), ["flushall", *_for_each_key(bench, case.fill)]
+    port, lines = server.port("resp"), ["flushall", *_for_each_key(bench, case, case.fill)]
     for first in range(0, len(lines), KEYS_A_COMMAND):
         send_lines(port, lines[first:first + KEYS_A_COMMAND])
     return send
@@ -129,7 +132,7 @@ def _prepare_redis(bench: Bench, server: Server, case: Case) -> Send:
 
 def _prepare_memcached(bench: Bench, server: Server, case: Case) -> Send:
     """Neither redis-benchmark nor `quintet bench` can send a lifetime to memcached, so this process is the client."""
-    requests = _for_each_key(bench, case.request)
+    requests = _for_each_key(bench, case, case.request)
     random.Random(1).shuffle(requests)
     batches = ["".join(requests[first:first + DEPTH]).encode() for first in range(0, len(requests) - DEPTH + 1, DEPTH)]
     send = functools.partial(_send_sets, bench, server, batches)

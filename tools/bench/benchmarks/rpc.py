@@ -20,7 +20,6 @@ PEERS = {"grpc": ("grpc_peer", ["serve"]),
 
 def rpc(bench: Bench) -> None:
     cases = [*_start_peers(bench), Case(_start_ours(bench, "ours")),
-             Case(_start_ours(bench, "quiet", "--log-level", "warn")),
              Case(_start_ours(bench, "asleep", "--spin", "0s"), flags=("--spin", "0s"))]
     report = bench.report
     rounds = compare(bench, "RPC, 8 connections, 64 calls in flight", "ops_per_s", cases, Load(clients=8, depth=64))

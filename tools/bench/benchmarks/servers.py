@@ -69,13 +69,13 @@ def phase_1_name(is_baseline: bool = False, threads: int | None = None) -> str:
 
 
 def start_phase_1(bench: Bench, is_baseline: bool = False, threads: int | None = None) -> Server:
-    """It has default flags, so it logs each request. On its one core, the default is one thread."""
+    """It has default flags. On its one core, the default is one thread."""
     return _start_phase_1(bench, phase_1_name(is_baseline, threads), is_baseline,
                           ["--threads", threads] if threads else [])
 
 
 def start_quiet(bench: Bench, is_baseline: bool = False, launcher: Command = ()) -> Server:
-    """Phase 1 without the request log. `launcher` stands before the server's command."""
+    """Phase 1 that logs no request, however few come. `launcher` stands before the server's command."""
     return _start_phase_1(bench, "quiet", is_baseline, ["--log-level", "warn"], launcher)
 
 

@@ -6,8 +6,7 @@ from .pipelines import MEMCACHED_CASES, REDIS_CASES
 
 # The page's name for each system of the groups. A variant has other flags, so it never counts as the best.
 OURS = {"ours": "Quintet", "phase 3": "2PC", "phase 4": "Paxos", "phase 5": "Raft", "gateway": "Quintet's gateway"}
-VARIANTS = {"quiet": "Quintet with `--log-level warn`", "ours*8": "Quintet with `--threads 8`",
-            "asleep": "Quintet with `--spin 0s`"}
+VARIANTS = {"ours*8": "Quintet with `--threads 8`", "asleep": "Quintet with `--spin 0s`"}
 PEERS = {"redis": "Redis", "memcached": "memcached", "etcd": "etcd", "grpc": "gRPC", "thrift": "Thrift",
          "thrift_pool": "Thrift with a thread pool", "capnp": "Cap'n Proto", "etcd_quick": "etcd with Raft's timeouts"}
 NAMES = OURS | VARIANTS | PEERS
@@ -45,13 +44,16 @@ CLUSTERS = (*PROTOCOLS, "etcd")
 
 # The README's claims. Each has a chart of its first row.
 CLAIMS = {
-    "pipelined": Table("GETs and PUTs", ("ours", "quiet", "redis", "memcached"), [
+    "pipelined": Table("GETs and PUTs", THREADED, [
         Row("Requests a second, 16 in flight", "tcp.pipelined.ops_per_s"),
         Row("Ratio to Redis", "tcp.pipelined.ops_per_s", 2, per="redis"),
+        Row("Ratio for the same processor time", "tcp.pipelined.ops_per_server_s", 2, per="redis"),
+        Row("Requests a second, 16 in flight, a million keys", "tcp.many_keys.ops_per_s", without=["memcached"]),
+        Row("Ratio for the same processor time, a million keys", "tcp.many_keys.ops_per_server_s", 2, per="redis",
+            without=["memcached"]),
         Row("Requests a second, 16 in flight in Redis's protocol", "tcp.resp.ops_per_s", without=["memcached"]),
-        Row("Requests a second, 1 in flight", "tcp.single.ops_per_s"),
-        Row("Requests a second, 1 in flight over UDP", "udp.ops_per_s", without=["redis"]),
-        Row("Log lines dropped over TCP, %", "tcp.dropped", 1, factor=100, without=["quiet", "redis", "memcached"])]),
+        Row("Requests a second, 1 in flight", "tcp.single.ops_per_s", without=["ours*8"]),
+        Row("Requests a second, 1 in flight over UDP", "udp.ops_per_s", without=["ours*8", "redis"])]),
     "memory": Table("Memory, bytes", THREADED, [
         Row("An item among {}", "memory.{}.bytes", 1),
         Row("An item with an expiry among {}", "memory.{}.expiring", 1),
@@ -67,7 +69,7 @@ TABLES = CLAIMS | {
     "commands": Table("Processor time for a command, µs", THREADED, [
         Row(case.words, f"pipelines.{name}", 2, without=[other])
         for cases, other in ((REDIS_CASES, "memcached"), (MEMCACHED_CASES, "redis")) for name, case in cases.items()]),
-    "rpc": Table("", ("ours", "quiet", "asleep", "grpc", "thrift", "thrift_pool", "capnp"), [
+    "rpc": Table("", ("ours", "asleep", "grpc", "thrift", "thrift_pool", "capnp"), [
         Row("Calls a second", "rpc.many.ops_per_s"), Row("Median latency of a single call, µs", "rpc.single.p50_us")]),
     "five": Table("Five replicas", CLUSTERS, [
         Row("Writes a second, 64 clients", "replicas.w64.ops_per_s"),
