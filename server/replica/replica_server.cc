@@ -335,6 +335,9 @@ std::vector<host::ReplicaGauge> ReplicaParts::guarded_gauges() {
     size->always_fresh = true;
     size->read = [this, &limits = *memory_guard, read = size->read](const Replica& own) {
       const double bytes = read(own);
+      if (memory_guard_binds && is_joining) {
+        end_if_default_is_too_low();
+      }
       if (memory_guard_binds) {
         clock.set_memory_max(limits.limit_at(static_cast<std::uint64_t>(bytes)));
       }
@@ -344,23 +347,21 @@ std::vector<host::ReplicaGauge> ReplicaParts::guarded_gauges() {
   return gauges;
 }
 
-/// The lowest limit binds all members. So a default far below the data would stop all writes, and
-/// this replica ends before it has announced that default. At a start, no port is served yet.
-void ReplicaParts::bind_memory_guard() {
+/// The lowest limit binds all members, so a default far below the data would stop all writes. Such
+/// a replica ends before its default counts: at its start, or while it joins.
+void ReplicaParts::end_if_default_is_too_low() {
   const auto size =
       std::ranges::find(program.gauges, "store_used_bytes", &host::ReplicaGauge::name);
   const auto used = static_cast<std::uint64_t>(size->read(*protocol));
   const std::uint64_t limit = flags.server.memory_max.value;
   // The request that reaches a limit completes, so a small store can exceed it by that much.
   if (flags.server.is_memory_max_fitted && used > limit + std::max(limit / 4, command_bytes_max)) {
-    return flags.on_disk_failure(fmt::format(
+    flags.on_disk_failure(fmt::format(
         "the store has {} MiB, but under this limit of memory the default of --memory-max is {} "
         "MiB, so the cluster would refuse all writes. Raise the limit of memory, or give "
         "--memory-max (docs/operations/capacity.md)",
         used >> 20, limit >> 20));
   }
-  memory_guard_binds = true;
-  clock.set_memory_max(limit);
 }
 
 void ReplicaParts::on_members(const MemberList& members) {
@@ -368,8 +369,11 @@ void ReplicaParts::on_members(const MemberList& members) {
   // The guard waits until an operator has raised the level, and `ctl upgrade` has checked that the
   // data fits.
   if (memory_guard && !memory_guard_binds && members.feature_level >= fifth_feature_level) {
-    bind_memory_guard();
+    end_if_default_is_too_low();
+    memory_guard_binds = true;
+    clock.set_memory_max(flags.server.memory_max.value);
   }
+  is_joining = members.handshake.state == DiskMemberState::waiting;
   if (members.handshake.list.members.size() > 1 && is_restored_alone.exchange(false)) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
     if (const std::error_code error = disk.remove(path)) {

@@ -50,7 +50,7 @@ struct ReplicaParts final : Server::Parts {
 
   Result<> find_founders();
   Result<> read_restore();
-  void bind_memory_guard();
+  void end_if_default_is_too_low();
   void on_members(const MemberList& members);
   std::vector<host::ReplicaGauge> guarded_gauges();
   Result<> accept_peers();
@@ -99,9 +99,10 @@ struct ReplicaParts final : Server::Parts {
   SecondClusterGuard guard;
   ClockWatch clock;
   const std::unique_ptr<host::MemoryGuard> memory_guard;  // only under a limit of memory
-  // Only the thread that runs a turn uses these two.
+  // Only the thread that runs a turn uses these three.
   const Replica* protocol = nullptr;
   bool memory_guard_binds = false;
+  bool is_joining = false;
   /// The problem that keeps this replica from writing, which its polls report to the peers.
   std::atomic<PeerTrouble> trouble{PeerTrouble::other};
   DiskUsage disk_usage;

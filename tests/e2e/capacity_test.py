@@ -7,6 +7,7 @@ import pytest
 
 from harness.clients import first_answer
 from harness.disks import SmallDisk, TroubledDisks
+from harness.memory import in_imitated_cgroup, memory_max_of
 from harness.process import memory_kib
 from harness.programs import ROOT, program, run
 from harness.resp import Error
@@ -220,3 +221,10 @@ def test_a_replica_that_begins_a_segment_on_a_slow_disk_gives_signs_of_life(box,
     assert len(list(box.folder.glob("data1/segment-*"))) > 1
     assert [server.stop() for server in servers] == [0, 0, 0]
     assert not any(server.log.count("event=step_down .*own_disk_hangs") for server in servers)
+
+
+@pytest.mark.parametrize("data_mib", [10, 280, 5000])
+@pytest.mark.parametrize("phase, text", [(1, "1.4 × D + 80 MiB"), (5, "3.6 × D + 80 MiB")])
+def test_the_container_that_the_manual_names_gets_a_default_that_holds_the_data(box, phase, text, data_mib):
+    container = in_imitated_cgroup(box, int(formula(text, D=data_mib * MIB)) // MIB)
+    assert memory_max_of(start_server(box, phase, wrapper=container)) >= data_mib * MIB

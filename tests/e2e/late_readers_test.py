@@ -12,7 +12,7 @@ import pytest
 from harness import resp, rpc
 from harness.certificates import make_certificate
 from harness.process import memory_kib
-from harness.programs import with_ulimit
+from harness.memory import under_address_limit
 from harness.server import start_server
 from harness.waiting import eventually
 
@@ -61,10 +61,6 @@ def finishes(link, requests, answers):
     link.sendall(requests)
     link.sendall(b"EXIT\n")
     return ends_with_answers(link, BLOCKED + answers)
-
-
-def under_address_limit(mib):
-    return with_ulimit(f"-s 8192 -v {mib * 1024}")
 
 
 @pytest.mark.parametrize("phase, has_tls", [(1, False), *(

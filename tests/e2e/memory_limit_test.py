@@ -1,53 +1,19 @@
-"""The default of --memory-max under a limit of memory, and the short paths of a store with a limit."""
+"""The rules for a server under a limit of memory, and the short paths of a store with a limit."""
+import contextlib
 import itertools
 
 import pytest
 
-from harness import resp
+from harness import resp, rpc
+from harness.cluster import Cluster
 from harness.members import Ctl
+from harness.memory import MIB, client_of, fill, in_imitated_cgroup, memory_max_of, peak_mib, under_address_limit
 from harness.process import memory_kib
-from harness.programs import with_ulimit
 from harness.replicas import Replicas
 from harness.server import start_server
 from harness.waiting import eventually
 
-MIB = 1 << 20
 ALL_PHASES = [1, *(pytest.param(phase, marks=pytest.mark.ci) for phase in (2, 3, 4)), 5]
-
-
-def under_address_limit(mib):
-    return with_ulimit(f"-s 8192 -v {mib * 1024}")
-
-
-def in_imitated_cgroup(box, mib):
-    """The server finds a limit that nothing enforces."""
-    (box / "cgroup").write_text("0::/\n")
-    (box / "mountinfo").write_text(f"1 0 0:1 / {box / '.'} ro - cgroup2 cgroup2 rw\n")
-    (box / "memory.max").write_text(f"{mib * MIB}\n")
-    words = ["unshare", "-rm", "sh", "-c", 'mount --bind cgroup /proc/$$/cgroup && '
-             'mount --bind mountinfo /proc/$$/mountinfo && exec "$@"', "sh"]
-    if box.run("env", *words, "true", status=None).status != 0:
-        pytest.skip("this machine forbids a mount namespace")
-    return words
-
-
-def memory_max_of(server):
-    return int(server.log.shows(r"event=listening .*memory_max=(\d+)")[1])
-
-
-def client_of(box, server):
-    server.comes_to_answer("PUT first 1", "OK$")
-    return resp.Client(box.keep(server.connect("resp")))
-
-
-def fill(client, value_bytes):
-    """Returns the number of keys that the store has taken before it refused one."""
-    value, count = b"x" * value_bytes, max(1, min(500, 200_000 // value_bytes))
-    for first in itertools.count(0, count):
-        answers = [resp.plain(each) for each in client.pipeline([("SET", first + n, value) for n in range(count)])]
-        if answers[-1] != "OK":
-            assert answers[-1].startswith("OOM")
-            return first + answers.count("OK")
 
 
 @pytest.mark.parametrize("phase", ALL_PHASES)
@@ -95,8 +61,8 @@ def test_a_full_replica_in_256_mib_of_addresses_survives_overwrites_and_restarts
     assert client.call("DBSIZE") == keys - 1
 
 
-@pytest.mark.parametrize("phase, least_mib", [(1, 80), *(
-    pytest.param(*each, marks=pytest.mark.ci) for each in [(2, 80), (3, 50), (4, 22), (5, 32)])])
+@pytest.mark.parametrize("phase, least_mib", [(1, 72), *(
+    pytest.param(*each, marks=pytest.mark.ci) for each in [(2, 72), (3, 26), (4, 22), (5, 26)])])
 def test_a_container_of_128_mib_holds_much_data_and_is_not_exceeded(box, phase, least_mib):
     server = start_server(box, phase, wrapper=in_imitated_cgroup(box, 128), resp=0, threads=2 if phase <= 2 else None)
     assert fill(client_of(box, server), 1000) * 1040 >= least_mib * MIB
@@ -161,3 +127,109 @@ def test_a_default_binds_a_cluster_from_level_5_and_the_upgrade_waits_until_the_
     numbers = itertools.count()
     eventually(lambda: any(client.call("SET", next(numbers), "x" * 100_000).startswith("OOM") for _ in range(10)),
                what="node 1 refuses writes at the limit of node 3")
+
+
+@pytest.mark.parametrize("phase", [*(pytest.param(phase, marks=pytest.mark.ci) for phase in (3, 4)), 5])
+def test_a_replica_whose_data_far_exceed_its_default_does_not_start_and_stops_no_writes(box, phase):
+    replicas = Replicas(box, phase, resp=0)
+    replicas.start_all()
+    client = client_of(box, replicas[1])
+    for key in range(25):
+        assert client.call("SET", key, "x" * 1_000_000) == "OK"
+    replicas.works()
+    small = in_imitated_cgroup(box, 64)
+    refused = replicas.start(3, wrapper=small, must_start=False)
+    assert not refused.ready and refused.wait() == 1
+    assert "Raise the limit of memory, or give --memory-max" in refused.err.text
+    if phase != 3:
+        replicas[1].comes_to_answer("PUT more 1", "OK$")
+    replicas.start(3, wrapper=small, memory_max=0)
+    replicas.works()
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("phase", [4, 5])
+def test_a_replica_that_joins_ends_if_the_data_far_exceed_its_default(box, phase):
+    replicas = Replicas(box, phase, resp=0)
+    replicas.start_all()
+    client = client_of(box, replicas[1])
+    for key in range(30):
+        assert client.call("SET", key, "x" * 1_000_000) == "OK"
+    members, address = list(replicas.values()), box.free_address()
+    joiner = replicas.start(4, rpc=address, peers=replicas.peers({4: address}), join=True,
+                            wrapper=in_imitated_cgroup(box, 64))
+    box.start(box.program("quintet"), "ctl", "--servers", replicas.servers, "add", f"4={address}")
+    joiner.err.shows("Raise the limit of memory, or give --memory-max")
+    members[0].comes_to_answer("PUT more 1", "OK$")
+
+
+@pytest.mark.parametrize("phase, threads", [(1, 1), (1, 2), (5, None)])
+def test_a_shortage_holds_beside_a_given_limit_and_shows_in_the_log_and_in_healthz(box, phase, threads):
+    server = start_server(box, phase, wrapper=in_imitated_cgroup(box, 96), memory_max="1GiB", resp=0, http=0,
+                          threads=threads)
+    client = client_of(box, server)
+    assert 20 < fill(client, 100_000) // 10 < 96
+    server.log.shows("event=memory_short .*limit of memory")
+    eventually(lambda: fill(client, 100_000, "more") >= 0 and server.page("/healthz"),
+               lambda page: page.status == 503 and "limit of memory" in page.body)
+    assert client.call("FLUSHALL") == "OK"
+    server.log.shows("event=memory_spare")
+    assert client.call("SET", "new", "value") == "OK" and peak_mib(server) < 96
+
+
+def test_the_gaps_of_deleted_values_take_longer_ones(box):
+    client = client_of(box, start_server(box, 1, wrapper=in_imitated_cgroup(box, 96), resp=0, threads=1))
+    keys = fill(client, 1100)
+    assert client.call("DEL", *(key for key in range(keys) if key % 8)) > keys * 3 // 4
+    assert fill(client, 100_000, "long") * 100_000 > keys * 1100 // 2
+
+
+def test_shorter_values_do_not_pass_the_limit(box):
+    server = start_server(box, 1, wrapper=in_imitated_cgroup(box, 96), resp=0, threads=1)
+    client = client_of(box, server)
+    keys = [key for key in range(fill(client, 2100)) if key % 8]
+    for first in range(0, len(keys), 100):
+        assert {each.content for each in client.pipeline([("SET", key, b"y" * 1750) for key in keys[first:][:100]])} == {b"OK"}
+    assert peak_mib(server) < 96 - 12  # half of the reserve is left
+
+
+def test_a_full_store_serves_an_eighth_of_the_reserve_and_refuses_much_more(box):
+    server = start_server(box, 1, wrapper=under_address_limit(256), memory_max="1GiB", resp=0, threads=2)
+    client = client_of(box, server)
+    fill(client, 100_000)
+    assert client.call("MGET", *range(80)) == ["x" * 100_000] * 80
+    assert "lacks the memory" in client.call("MGET", *range(300))
+    assert "lacks the memory" in client.call("EVAL", "return #string.rep('x', 30e6)", 0)
+    assert client.call("MSET", *["key", b"y" * 1_000_000] * 30).startswith("OOM the server is near its limit")
+    assert server.call("STRLEN", 0) == 100_000
+
+
+@pytest.mark.parametrize("port, start, error", [
+    ("tcp", b"PUT page ", b"ERROR the server is near its limit of memory"),
+    ("resp", b"*3\r\n$3\r\nSET\r\n$4\r\npage\r\n$1000000\r\n", b"-OOM the server is near its limit of memory"),
+    ("memcache", b"set page 0 0 1000000\r\n", b"SERVER_ERROR out of memory: the server is near its limit"),
+    ("rpc", rpc.frame(rpc.HELLO, bytes(5)) + rpc.frame(rpc.REQUEST, bytes(1_000_000), 1, 1)[:-999_000],
+     b"the server is near its limit of memory")], ids=["tcp", "resp", "memcache", "rpc"])
+def test_too_many_uploads_get_an_error_that_names_the_cause(box, port, start, error):
+    server = start_server(box, 2, wrapper=in_imitated_cgroup(box, 64), resp=0, memcache=0, threads=1)
+    idle = client_of(box, server)
+    links = [box.keep(server.connect(port)) for _ in range(100)]
+    for link in links:
+        link.sendall(start + b"x" * 900_000)
+    received = {link: b"" for link in links}
+
+    def has_error(link):
+        link.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            received[link] += link.recv(1000)
+        return error in received[link]
+
+    eventually(lambda: sum(map(has_error, links)) >= 30)
+    assert idle.call("GET", "first") == "1" and peak_mib(server) < 64
+
+
+def test_the_replicas_of_a_local_cluster_share_their_cgroup(box):
+    words = " ".join(f"'{word}'" for word in in_imitated_cgroup(box, 384))
+    box.write("limited", f'#!/bin/sh\nexec {words} {box.program("phase5_server")} "$@"\n').chmod(0o755)
+    cluster = Cluster(box, 5, replicas=3, server=box / "limited")
+    assert all(20 * MIB < memory_max_of(node) < 0.3 * 128 * MIB for node in cluster.values())

@@ -16,6 +16,7 @@ import pytest
 from harness.disks import LARGE_VALUE, SmallDisk
 from harness.load import Load
 from harness.members import ADD, Ctl, change
+from harness.memory import in_imitated_cgroup, memory_max_of
 from harness.programs import BIN
 from harness.resp import Error, plain
 from harness.server import start_server
@@ -302,3 +303,22 @@ def test_on_a_small_volume_the_release_reads_the_new_files(box, phase):
         old.comes_to_answer("GET small", f"VALUE {writes}$")
         assert old.ask("GET large") == f"VALUE {LARGE_VALUE}"
         old.kill()
+
+
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_data_beyond_the_new_default_of_a_replica_stop_no_writes(box, replicas):
+    limited = {"wrapper": in_imitated_cgroup(box, 256), "resp": 0}
+    replicas.start_all(programs=OLD_BIN, **limited)
+    replicas.works()
+    for key in range(85):
+        assert replicas[1].call("SET", key, "x" * 1_000_000) == "OK"
+    replicas.works()
+    old_default = memory_max_of(replicas[1])
+
+    for node in NODES:
+        refused = replicas.start(node, must_start=False, **limited)
+        assert not refused.ready and "--memory-max" in refused.err.text
+        if replicas.phase != 3:
+            replicas[node % 3 + 1].comes_to_answer(f"PUT without{node} 1", "OK$")
+        replicas.start(node, memory_max=old_default, **limited)
+        replicas.works()

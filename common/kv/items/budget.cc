@@ -30,6 +30,7 @@ bool Budget::fits_memory(std::size_t bytes) {
       [[unlikely]] {
     measure_at_bytes_ = all + measure_step_bytes;
     if (!memory.has_space_for(all)) {
+      reason_ = is_refused() ? reason_ : FailureReason::store_is_full;  // clients treat it alike
       return refuse("the server lacks the memory for so long a request: ask for less at once");
     }
   }

@@ -67,6 +67,27 @@ BOOST_AUTO_TEST_CASE(the_host_fails_when_a_function_in_its_options_throws) {
   BOOST_TEST(eventually([&] { return again.ask(get("a")).status == Status::unavailable; }));
 }
 
+BOOST_AUTO_TEST_CASE(an_exception_in_a_borrowed_turn_stops_the_host_and_answers_all_requests) {
+  auto replica = std::make_unique<ScriptedReplica>();
+  std::atomic<int> calls = 0;
+  replica->on_request = [&calls](RequestId, const Command&, Effects&) {
+    ++calls;
+    throw std::bad_alloc{};
+  };
+  BOOST_REQUIRE(running.start(std::move(replica), options));
+  std::atomic<int> failures = 0;
+  for (const char* key : {"a", "b"}) {
+    running.host->gather(
+        put(key, "1"), [&failures](const Reply& reply) { failures += reply.status != Status::ok; });
+  }
+  BOOST_CHECK_NO_THROW(running.host->begin());
+  BOOST_REQUIRE(eventually([&] { return failures == 2; }));
+  BOOST_TEST((running.ask(get("a")).status == Status::unavailable));
+  running.host->stop();
+  BOOST_TEST(calls == 1);
+  BOOST_TEST(running.fatal.starts_with("not enough memory"));
+}
+
 BOOST_AUTO_TEST_CASE(a_write_succeeds_when_all_timeouts_are_the_maximum_duration) {
   options.request_timeout = options.drain_timeout = options.full_retry = Duration::max();
   BOOST_REQUIRE(start());

@@ -93,5 +93,15 @@ BOOST_AUTO_TEST_CASE(the_stamp_has_the_lowest_memory_limit_that_any_member_has_s
   BOOST_TEST(world.clock.stamp(world.now, newest_feature_level).memory_max == 100U);
 }
 
+BOOST_AUTO_TEST_CASE(a_member_that_has_died_in_a_shortage_binds_only_with_its_usual_limit) {
+  World world{3};
+  world.hear(1, {}, 200);
+  world.hear(2, {}, 100);
+  world.hear(2, {}, ClockReport::limit_in_shortage);
+  BOOST_TEST(world.clock.stamp(world.now, newest_feature_level).memory_max == 1U);
+  world.now += 2 * ClusterClock::fresh_for;
+  BOOST_TEST(world.clock.stamp(world.now, newest_feature_level).memory_max == 100U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv
