@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include <boost/container/static_vector.hpp>
+
 #include "common/core/hash.h"
 #include "common/kv/request_hash.h"
 
@@ -95,20 +97,39 @@ class Deduplicator::RunningWrite {
 /// locks in the other order.
 class Deduplicator::NewIds final : public PlainAnswers {
  public:
-  NewIds(Deduplicator& home, PlainAnswers& answers)
-      : home_(home), answers_(answers), hasher_(home.seed_) {}
+  /// Hashes the puts before any lock is taken, and loads their buckets into the CPU's caches. That
+  /// reads nothing which a lock guards.
+  NewIds(Deduplicator& home, std::span<const PlainRequest> requests,
+         PlainAnswers& answers) QUINTET_LOCKS_UNCHECKED : home_(home),
+                                                          answers_(answers) {
+    IdHasher hasher{home.seed_};
+    for (const PlainRequest& request : requests) {
+      if (needs_entry(request)) {
+        const IdHash id = hasher(request.client, request.sequence);
+        __builtin_prefetch(home.shard_of(id).table.bucket_of(id));
+        puts_.push_back({id, hash_of_put(request.key, request.value)});
+      }
+    }
+  }
+
+  static bool needs_entry(const PlainRequest& request) {
+    return !request.client.empty() && !request.gets;
+  }
 
   bool add(const PlainRequest& request, const std::optional<ByteView>& found,
            std::uint32_t flags) override {
-    return request.gets || request.client.empty() ? answers_.add(request, found, flags)
-                                                  : add_put(request);
+    return needs_entry(request) ? add_put(request) : answers_.add(request, found, flags);
   }
 
  private:
+  struct Put {
+    IdHash id;
+    std::uint32_t request;
+  };
+
   /// Clang can't follow a lock that depends on a condition.
   [[gnu::noinline]] bool add_put(const PlainRequest& put) QUINTET_LOCKS_UNCHECKED {
-    const IdHash id = hasher_(put.client, put.sequence);
-    const WriteResult result{.request = hash_of_put(put.key, put.value)};
+    const auto [id, request] = puts_[next_++];
     Shard& shard = home_.shard_of(id);
     using Lock = std::unique_lock<std::mutex>;
     const Lock lock = home_.is_shared_ ? Lock{shard.mutex} : Lock{};
@@ -117,13 +138,14 @@ class Deduplicator::NewIds final : public PlainAnswers {
                            !answers_.add(put, std::nullopt, 0)) {
       return false;
     }
-    shard.table.add(id, result);
+    shard.table.add(id, {.request = request});
     return true;
   }
 
   Deduplicator& home_;
   PlainAnswers& answers_;
-  IdHasher hasher_;
+  boost::container::static_vector<Put, plain_requests_max> puts_;
+  std::size_t next_ = 0;
 };
 
 Deduplicator::Deduplicator(LocalService& inner, Options options)
@@ -142,10 +164,10 @@ void Deduplicator::submit(const Command& command, Done done) {
 
 std::size_t Deduplicator::execute_plain(std::span<const PlainRequest> requests,
                                         PlainAnswers& answers) {
-  if (std::ranges::all_of(requests, [](const PlainRequest& each) { return each.client.empty(); })) {
+  if (std::ranges::none_of(requests, [](const auto& each) { return NewIds::needs_entry(each); })) {
     return inner_.execute_plain(requests, answers);
   }
-  NewIds new_ids{*this, answers};
+  NewIds new_ids{*this, requests, answers};
   return inner_.execute_plain(requests, new_ids);
 }
 

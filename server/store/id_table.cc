@@ -1,5 +1,6 @@
 #include "server/store/id_table.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "common/core/check.h"
@@ -16,7 +17,8 @@ std::uint32_t filter_bit_of(IdHash id) {
 IdTable::IdTable(std::size_t capacity)
     : mask_(capacity - 1),
       ring_(std::make_unique_for_overwrite<Entry[]>(capacity)),
-      revisions_(std::make_unique_for_overwrite<Revision[]>(capacity)) {
+      revisions_(std::make_unique_for_overwrite<Revision[]>(capacity)),
+      buckets_(std::make_unique_for_overwrite<Bucket[]>(capacity)) {
   check(std::has_single_bit(capacity) && capacity <= capacity_max);
 }
 
@@ -40,7 +42,9 @@ bool IdTable::find(IdHash id, WriteResult& result) const {
 
 /// If the ring has lost the bucket's whole chain, the filter starts empty again.
 void IdTable::add(IdHash id, const WriteResult& result) {
-  buckets_.resize(mask_ + 1);
+  if (size_ == 0) [[unlikely]] {
+    std::fill_n(buckets_.get(), mask_ + 1, Bucket{});
+  }
   size_ += size_ <= mask_ ? 1 : 0;
   const std::uint32_t position = end_++;
   Bucket& bucket = buckets_[id.bucket & mask_];

@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <vector>
 
 #include "common/kv/command.h"
 
@@ -42,12 +41,14 @@ class IdTable {
 
   /// Returns true, and sets `result`, if the table remembers the ID.
   bool find(IdHash id, WriteResult& result) const;
+  /// The memory that find() reads first, for a prefetch. Any thread may call this.
+  const void* bucket_of(IdHash id) const { return &buckets_[id.bucket & mask_]; }
   /// The table must not have the ID.
   void add(IdHash id, const WriteResult& result);
 
   std::size_t size() const { return size_; }
   std::size_t memory_bytes() const {
-    return size_ * sizeof(Entry) + buckets_.size() * sizeof(Bucket);
+    return size_ * sizeof(Entry) + (size_ == 0 ? 0 : (mask_ + 1) * sizeof(Bucket));
   }
 
  private:
@@ -63,9 +64,9 @@ class IdTable {
 
   static constexpr std::uint32_t position_mask = 0xfffff;
   struct Bucket {
-    std::uint32_t newest : 20 = 0;
+    std::uint32_t newest : 20;
     /// Each write of the chain sets one bit. So a search for a new ID rarely reads the ring.
-    std::uint32_t filter : 12 = 0;
+    std::uint32_t filter : 12;
   };
 
   /// Positions count the writes, and wrap around. The newest write has the age 0.
@@ -76,8 +77,8 @@ class IdTable {
   const std::size_t mask_;
   const std::unique_ptr<Entry[]> ring_;
   const std::unique_ptr<Revision[]> revisions_;
-  std::vector<Bucket> buckets_;  // empty until the first write
-  std::uint32_t end_ = 0;        // the position of the next write
+  const std::unique_ptr<Bucket[]> buckets_;  // the first write clears them
+  std::uint32_t end_ = 0;                    // the position of the next write
   std::uint32_t size_ = 0;
 };
 

@@ -205,7 +205,11 @@ const char* Subtable::likely_entry(Tag tag) const {
   }
   const Group& group = groups_[home_of(tag)];
   const unsigned hits = lanes_with(group.tags, tag);
-  return hits != 0 ? at(group.locations[first_lane(hits)]) : nullptr;
+  if (hits != 0) [[likely]] {
+    return at(group.locations[first_lane(hits)]);
+  }
+  const Slot slot = search(tag, [](Slot) { return true; });  // its home group may have been full
+  return slot != nowhere ? at(groups_[slot / group_slots].locations[slot % group_slots]) : nullptr;
 }
 
 /// Whether the entry at `location` has this key.
