@@ -128,7 +128,7 @@ inline bool Connection::has_work() const {
 /// A request that is still arriving must also find the memory for its execution.
 bool Connection::lacks_memory() const {
   return held_bytes() + queued_bytes() + waiting_bytes() >= host::closable_bytes_min &&
-         !host::has_memory_for(is_reading() ? held_bytes() : 0);
+         !host::has_memory_for_request(is_reading() ? held_bytes() : 0);
 }
 
 inline bool Connection::may_read_ahead() const {

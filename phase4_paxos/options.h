@@ -93,7 +93,7 @@ struct PaxosOptions {
   /// Commands at a frontend. More are refused as unavailable.
   std::size_t frontend_bytes_max = 64 * 1024 * 1024;
   /// Chosen values that a learner keeps for others that missed them. For older ones they need a
-  /// snapshot. At most as much as such a snapshot has, or log_bytes_worth.
+  /// snapshot. At most half the size of such a snapshot, or log_bytes_worth.
   std::size_t log_bytes_max = 32 * 1024 * 1024;
   std::size_t log_bytes_worth = 2 * 1024 * 1024;
   std::size_t log_slots_max = 32 * 1024;

@@ -399,7 +399,7 @@ void ServerConnection::linger(Instant now) {
 void ServerConnection::end_if_memory_lacks() {
   const std::size_t output_bytes = core_.output_bytes() + stream_.held_bytes();
   if (core_.held_bytes() + core_.bytes_in_flight() + output_bytes < host::closable_bytes_min ||
-      host::has_memory_for(core_.held_bytes())) {
+      host::has_memory_for_request(core_.held_bytes())) {
     return;
   }
   const Error error{std::string{host::why_memory_is_short}};

@@ -278,8 +278,9 @@ void Learner::drop_old() {
   const auto beyond = [this](std::size_t bytes, std::uint64_t slots) {
     return log_.applied_bytes() > bytes || applied() - kept_from() >= slots;
   };
+  // The acceptor keeps the same values, so both together take as much memory as the store.
   const std::size_t bytes_max = std::min(
-      options_.log_bytes_max, std::max(options_.log_bytes_worth, machine().memory_bytes()));
+      options_.log_bytes_max, std::max(options_.log_bytes_worth, machine().memory_bytes() / 2));
   while (kept_from() <= applied() && beyond(bytes_max, options_.log_slots_max)) {
     if (server_.needs(kept_from()) &&
         !beyond(options_.read_log_bytes_max, options_.read_log_slots_max)) {

@@ -158,7 +158,7 @@ def test_a_replica_that_joins_ends_if_the_data_far_exceed_its_default(box, phase
     members, address = list(replicas.values()), box.free_address()
     joiner = replicas.start(4, rpc=address, peers=replicas.peers({4: address}), join=True,
                             wrapper=in_imitated_cgroup(box, 64))
-    box.start(box.program("quintet"), "ctl", "--servers", replicas.servers, "add", f"4={address}")
+    box.start(box.program("quintet"), "ctl", "--servers", replicas.servers, "add", 4, address)
     joiner.err.shows("Raise the limit of memory, or give --memory-max")
     members[0].comes_to_answer("PUT more 1", "OK$")
 

@@ -109,6 +109,7 @@ class Run:
             ("tcp", b"GET page\n" * 20),
             ("memcache", b"set page 0 0 1000000\r\n%b\r\n" % value),
             *[("rpc", rpc.frame(rpc.HELLO, bytes(5)) + rpc.frame(rpc.REQUEST, value * 2, RPC_PUT, 1))] * (self.phase > 1)])
+        print(port, data[:20], end=" ")
         with contextlib.ExitStack() as links:
             crowd = [links.enter_context(server.connect(port)) for _ in range(self.limit_mib)]
             for part in data[:-100], data[-100:]:

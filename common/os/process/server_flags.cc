@@ -377,7 +377,7 @@ void fit_memory_max(Flags& flags, Phase phase, ServerFlags& target) {
       target.is_memory_max_fitted = true;
     }
     if (spare != no_memory_limit && target.memory_max.value != 0) {
-      guard_memory();
+      guard_memory(/*is_replica=*/phase > Phase::rpc);
     }
     return Result<>{};
   });

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
+#include "common/kv/items/budget.h"
 #include "common/kv/session_expiry.h"
 
 namespace kv::host {
@@ -11,6 +12,12 @@ namespace {
 
 bool needs_time(const Reply& reply) {
   return reply.status == Status::aborted && reply.reason == FailureReason::time_is_needed;
+}
+
+bool lacks_memory_for(const Reply& reply) {
+  constexpr std::size_t long_bytes_min = 64 * 1024;
+  const auto has_space_for = commands::Budget::memory.has_space_for;
+  return reply.value.size() >= long_bytes_min && has_space_for != nullptr && !has_space_for(0);
 }
 
 Command command_at(const Command& group, std::size_t index) {
@@ -172,6 +179,11 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
     changed = changed.value_or(reply);
     const bool may_be_done = open.is_repeated && open.kind == Kind::write;
     changed->status = may_be_done ? Status::unknown : Status::unavailable;
+  }
+  // The answers of many clients would pile up before their connections could see them.
+  if (open.kind != Kind::other && lacks_memory_for(reply)) [[unlikely]] {
+    changed = Reply{.status = open.kind == Kind::read ? Status::unavailable : Status::unknown,
+                    .why = "the server lacks the memory for so long an answer"};
   }
   finish(found, changed ? *changed : reply);
 }

@@ -20,6 +20,7 @@ namespace kv::host {
 namespace {
 
 bool is_guarded = false;
+std::size_t request_weight = 1;
 std::atomic<bool> was_short{false};
 
 struct Use {
@@ -127,7 +128,8 @@ std::uint64_t memory_for_buffers() {
   return memory_beside([](std::uint64_t reserve) { return reserve / 2; });
 }
 
-void guard_memory() {
+void guard_memory(bool is_replica) {
+  request_weight = is_replica ? 4 : 1;
   is_guarded = true;
 }
 
@@ -146,6 +148,11 @@ bool has_memory_for(std::size_t bytes) {
     return std::max(needed, reserve) - reserve / 2;
   };
   return !is_guarded || spare_memory() > needed || memory_beside(kept_of) > 0;
+}
+
+/// A replica's write also goes into its log, its journal, and a message for each peer.
+bool has_memory_for_request(std::size_t bytes) {
+  return has_memory_for(request_weight * bytes);
 }
 
 [[gnu::weak]] void release_free_pages() {

@@ -33,14 +33,16 @@ std::uint64_t spare_memory(std::size_t threads_to_come = 0);
 /// Measures how much more the buffers of connections may take.
 std::uint64_t memory_for_buffers();
 
-/// Turns on the three functions below. A server under a limit calls it before it starts a thread.
-void guard_memory();
+/// Turns on the functions below. A server under a limit calls it before it starts a thread.
+void guard_memory(bool is_replica);
 bool is_memory_guarded();
 /// Returns true if the last measurement of any thread found no spare memory.
 bool was_memory_short();
 /// Measures whether a request or an answer of this size may go on. Up to an eighth of the reserve,
 /// it may while half of the reserve is left.
 bool has_memory_for(std::size_t bytes);
+/// The same for a request that is arriving. In a replica it counts four times.
+bool has_memory_for_request(std::size_t bytes);
 /// Only a client's connection that holds so much is closed for a lack of memory.
 inline constexpr std::size_t closable_bytes_min = 64 * 1024;
 inline constexpr std::string_view why_memory_is_short =
