@@ -26,7 +26,7 @@ bool holds(ByteView text, char byte) {
 }
 
 bool holds_line_end(ByteView text) {
-  return first_that(is_cr_or_lf, text) != text.size();
+  return first_cr_or_lf(text) != text.size();
 }
 
 bool is_value(ByteView text) {

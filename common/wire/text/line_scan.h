@@ -1,6 +1,7 @@
 // Searches lines sixteen bytes at a time, since every request needs it.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <charconv>
 #include <cstddef>
@@ -44,6 +45,18 @@ bool begins_with(ByteView text, const char (&word)[N]) {
 /// A blank or a control byte: keys have neither.
 inline constexpr auto is_foreign_to_keys = [](auto byte) { return (byte <= ' ') | (byte == 0x7f); };
 inline constexpr auto is_cr_or_lf = [](auto byte) { return (byte == '\n') | (byte == '\r'); };
+
+/// The position of the first CR or LF from `at` on, or the text's size.
+inline std::size_t first_cr_or_lf(ByteView text, std::size_t at = 0) {
+  constexpr std::size_t short_bytes = 256;  // beyond these, two calls of memchr() are faster
+  const std::size_t short_end = at + short_bytes;
+  at = first_that(is_cr_or_lf, {text.data(), std::min(text.size(), short_end)}, at);
+  if (at < short_end) [[likely]] {
+    return at;
+  }
+  const ByteView line = text.substr(0, text.find('\n', at));
+  return std::min(line.find('\r', at), line.size());
+}
 
 /// How many bytes at the front of `text` a key may have.
 inline std::size_t key_length(ByteView text) {

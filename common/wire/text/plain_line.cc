@@ -88,7 +88,7 @@ bool read_get_or_put(ByteView lines, PlainRequest& line) {
       return false;
     }
     value_begin = key_end + 1;
-    end = first_that(is_cr_or_lf, lines, value_begin);
+    end = first_cr_or_lf(lines, value_begin);
   }
   const std::uint32_t end_bytes = line_end_bytes(lines, end);
   if (end_bytes == 0 || end - value_begin > value_bytes_max) [[unlikely]] {

@@ -157,6 +157,20 @@ BOOST_AUTO_TEST_CASE(keys_and_values_of_every_length_end_where_they_do) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_long_value_ends_at_its_first_cr_or_lf) {
+  for (std::size_t length = 230; length <= 300; ++length) {
+    const Bytes put = "PUT k " + Bytes(length, 'v');
+    std::array<PlainRequest, 2> read;
+    for (const char* const rest : {"\nGET a\r\n", "\r\nGET a\n"}) {
+      BOOST_REQUIRE(read_plain_lines(put + rest, read) == 2U);
+      BOOST_TEST(read[0].value.size() == length);
+    }
+    for (const char* const rest : {"", "\r", "\rv\n"}) {
+      BOOST_TEST(read_plain_lines(put + rest, read) == 0U);
+    }
+  }
+}
+
 BOOST_AUTO_TEST_CASE(plain_answers_are_those_of_any_request) {
   Bytes expected;
   Bytes out;
