@@ -26,11 +26,6 @@
 namespace kv::client {
 namespace {
 
-/// False for a pipe, a socket and a terminal, where a read or write can wait for a long time.
-bool is_file(int descriptor) {
-  return lseek(descriptor, 0, SEEK_CUR) >= 0;
-}
-
 /// People read the log beside the answers, and a client may be killed while it waits. So this
 /// writes each line at once.
 class LogEvents final : public EventSink {
@@ -48,8 +43,10 @@ class LogEvents final : public EventSink {
  private:
   host::LogWriter writer_;
   std::string program_;
-  /// With two files, nothing waits between an answer and the next line. So they share one write.
-  const bool holds_answers_ = is_file(STDIN_FILENO) && is_file(STDOUT_FILENO);
+  /// If input and output are files, nothing waits between an answer and the log's next line. So
+  /// these two share one write. A pipe, a socket and a terminal can't seek.
+  const bool holds_answers_ =
+      lseek(STDIN_FILENO, 0, SEEK_CUR) >= 0 && lseek(STDOUT_FILENO, 0, SEEK_CUR) >= 0;
 };
 
 /// Names this run. The time (UTC, as in the log) helps people to find it, and a random part keeps
