@@ -1,6 +1,5 @@
 #include "server/store/id_table.h"
 
-#include <algorithm>
 #include <bit>
 
 #include "common/core/check.h"
@@ -14,11 +13,7 @@ std::uint32_t filter_bit_of(IdHash id) {
 
 }  // namespace
 
-IdTable::IdTable(std::size_t capacity)
-    : mask_(capacity - 1),
-      ring_(std::make_unique_for_overwrite<Entry[]>(capacity)),
-      revisions_(std::make_unique_for_overwrite<Revision[]>(capacity)),
-      buckets_(std::make_unique_for_overwrite<Bucket[]>(capacity)) {
+IdTable::IdTable(std::size_t capacity) : mask_(capacity - 1) {
   check(std::has_single_bit(capacity) && capacity <= capacity_max);
 }
 
@@ -43,19 +38,19 @@ bool IdTable::find(IdHash id, WriteResult& result) const {
 /// If the ring has lost the bucket's whole chain, the filter starts empty again.
 void IdTable::add(IdHash id, const WriteResult& result) {
   if (size_ == 0) [[unlikely]] {
-    std::fill_n(buckets_.get(), mask_ + 1, Bucket{});
+    buckets_.resize(mask_ + 1);
+    first_bucket_.store(buckets_.data(), std::memory_order_relaxed);
   }
   size_ += size_ <= mask_ ? 1 : 0;
   const std::uint32_t position = end_++;
   Bucket& bucket = buckets_[id.bucket & mask_];
   const std::uint32_t distance = age_of(bucket.newest);
   const bool has_chain = bucket.filter != 0 && distance < size_;
-  Entry& entry = ring_[position & mask_];
-  entry = Entry{
-      id.tag,        result.request,       static_cast<std::uint16_t>(has_chain ? distance : 0),
-      result.status, result.revision != 0, result.reason};
+  ring_.set(position & mask_,
+            Entry{id.tag, result.request, static_cast<std::uint16_t>(has_chain ? distance : 0),
+                  result.status, result.revision != 0, result.reason});
   if (result.revision != 0) {
-    revisions_[position & mask_] = result.revision;
+    revisions_.set(position & mask_, result.revision);
   }
   bucket = Bucket{position & position_mask,
                   ((has_chain ? bucket.filter : 0U) | filter_bit_of(id)) & 0xfff};

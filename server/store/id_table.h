@@ -6,12 +6,16 @@
 // chain until it leaves the ring. So forgetting a write takes no work.
 //
 // A write takes 16 bytes in the ring, and 4 bytes of buckets. Few replies have a revision, so
-// revisions have a ring of their own. The pages of a ring take memory only once they are written.
+// revisions have a ring of their own. The rings grow with the writes, and the first write allocates
+// the buckets. So an empty table takes no addresses either, which counts under `ulimit -v`.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "common/kv/command.h"
 
@@ -41,14 +45,18 @@ class IdTable {
 
   /// Returns true, and sets `result`, if the table remembers the ID.
   bool find(IdHash id, WriteResult& result) const;
-  /// The memory that find() reads first, for a prefetch. Any thread may call this.
-  const void* bucket_of(IdHash id) const { return &buckets_[id.bucket & mask_]; }
+  /// The memory that find() reads first, for a prefetch; null at first. Any thread may call this.
+  const void* bucket_of(IdHash id) const {
+    const Bucket* const first = first_bucket_.load(std::memory_order_relaxed);
+    return first != nullptr ? first + (id.bucket & mask_) : nullptr;
+  }
   /// The table must not have the ID.
   void add(IdHash id, const WriteResult& result);
 
   std::size_t size() const { return size_; }
+  /// Without the revisions.
   std::size_t memory_bytes() const {
-    return size_ * sizeof(Entry) + (size_ == 0 ? 0 : (mask_ + 1) * sizeof(Bucket));
+    return size_ * sizeof(Entry) + buckets_.size() * sizeof(Bucket);
   }
 
  private:
@@ -64,9 +72,30 @@ class IdTable {
 
   static constexpr std::uint32_t position_mask = 0xfffff;
   struct Bucket {
-    std::uint32_t newest : 20;
+    std::uint32_t newest : 20 = 0;
     /// Each write of the chain sets one bit. So a search for a new ID rarely reads the ring.
-    std::uint32_t filter : 12;
+    std::uint32_t filter : 12 = 0;
+  };
+
+  /// An array of capacity_max elements. It allocates a chunk of them at the first set().
+  template <typename T>
+  class Chunks {
+   public:
+    const T& operator[](std::size_t index) const {
+      return (*chunks_[index / chunk_size])[index % chunk_size];
+    }
+    void set(std::size_t index, const T& value) {
+      std::unique_ptr<Chunk>& chunk = chunks_[index / chunk_size];
+      if (!chunk) [[unlikely]] {
+        chunk = std::make_unique<Chunk>();
+      }
+      (*chunk)[index % chunk_size] = value;
+    }
+
+   private:
+    static constexpr std::size_t chunk_size = 256;
+    using Chunk = std::array<T, chunk_size>;
+    std::array<std::unique_ptr<Chunk>, capacity_max / chunk_size> chunks_;
   };
 
   /// Positions count the writes, and wrap around. The newest write has the age 0.
@@ -75,10 +104,11 @@ class IdTable {
   }
 
   const std::size_t mask_;
-  const std::unique_ptr<Entry[]> ring_;
-  const std::unique_ptr<Revision[]> revisions_;
-  const std::unique_ptr<Bucket[]> buckets_;  // the first write clears them
-  std::uint32_t end_ = 0;                    // the position of the next write
+  Chunks<Entry> ring_;
+  Chunks<Revision> revisions_;
+  std::vector<Bucket> buckets_;
+  std::atomic<const Bucket*> first_bucket_{nullptr};
+  std::uint32_t end_ = 0;  // the position of the next write
   std::uint32_t size_ = 0;
 };
 
