@@ -47,7 +47,8 @@ def ops_of(log, event):
 
 # --- the budget ---
 
-@pytest.mark.parametrize("phase, port", [(1, "tcp"), (1, "udp"), (2, "rpc"), (3, "tcp"), (4, "udp"), (5, "tcp"), (5, "rpc")])
+@pytest.mark.parametrize("phase, port",
+                         [(1, "tcp"), (1, "udp"), (2, "rpc"), (3, "tcp"), (4, "udp"), (5, "tcp"), (5, "rpc")])
 def test_a_burst_is_logged_and_then_the_log_has_a_gap_until_the_load_ends(box, phase, port):
     server = start_server(box, phase, **({"threads": 4} if phase <= 2 else {}))
     server.comes_to_answer("PUT first 1", "OK$")
