@@ -1,12 +1,15 @@
 #include "phase1_sockets/late_replies/late_replies.h"
 
+#include <utility>
+
 #include "phase1_sockets/connection.h"
 
 namespace kv::sockets {
 
 LateReplies::LateReplies(host::EventLoop& loop)
     : loop_(loop), inbox_(loop, [](Late& late) {
-        late.connection->deliver(late.number, late.reply, late.space);
+        const Reply reply = std::move(late.reply);  // so the inbox does not keep all long values
+        late.connection->deliver(late.number, reply, late.space);
       }) {}
 
 void LateReplies::hand_over(Connection& connection, std::uint64_t number, const Reply& reply,

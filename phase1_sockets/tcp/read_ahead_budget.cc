@@ -106,7 +106,7 @@ bool ReadAheadBudget::extends_timeout(ReadAheadClaim& claim, bool has_input) {
   return extends;
 }
 
-/// Read-ahead must not take the last memory, since a failed allocation elsewhere ends the server.
+/// Read-ahead must not take the last spare memory, or the store would refuse other clients' writes.
 /// This looks ahead by the size of the reserve, so that a budget that shrinks still has one.
 void ReadAheadBudget::check_memory() {
   const std::size_t goal = std::min(usable_bytes_, used_bytes_ + TcpLimits::pipeline_bytes_max);
@@ -114,9 +114,9 @@ void ReadAheadBudget::check_memory() {
     return;
   }
   const std::size_t wanted = goal - used_bytes_ + check_step_bytes;
-  const std::size_t found = host::mappable_bytes(wanted + host::spare_memory_bytes);
-  const std::size_t affordable = std::min<std::uint64_t>(
-      found - std::min(found, host::spare_memory_bytes), host::memory_for_buffers() / 2);
+  const std::size_t found = std::min<std::uint64_t>(
+      host::mappable_bytes(wanted + host::spare_memory_bytes), host::spare_memory());
+  const std::size_t affordable = found - std::min(found, host::spare_memory_bytes);
   checked_bytes_ = std::max(checked_bytes_, used_bytes_ + affordable);
   if (affordable < wanted) {
     usable_bytes_ = std::min(usable_bytes_, checked_bytes_);

@@ -96,7 +96,6 @@ class ShardedStoreService final : public LocalService {
  private:
   /// What an idle thread keeps of its last reply.
   static constexpr std::size_t kept_bytes_max = 16 * 1024;
-  static constexpr std::size_t long_value_bytes = 256;
 
   static Reply& reply_of_thread() {
     static thread_local Reply reply;  // its strings keep their capacity
@@ -109,11 +108,7 @@ class ShardedStoreService final : public LocalService {
   }
   void follow_guard();
   const Reply& apply(const Command& command) {
-    // The threads of RPC rarely call begin(). Short values without IDs take no more than they
-    // count.
-    if (command.value.size() >= long_value_bytes || !command.origin.client.empty()) {
-      follow_guard();
-    }
+    follow_guard();  // the threads of RPC rarely call begin()
     Reply& reply = reply_of_thread();
     store_.apply(command, reply);
     return reply;

@@ -189,7 +189,8 @@ def test_shorter_values_do_not_pass_the_limit(box):
     client = client_of(box, server)
     keys = [key for key in range(fill(client, 2100)) if key % 8]
     for first in range(0, len(keys), 100):
-        assert {each.content for each in client.pipeline([("SET", key, b"y" * 1750) for key in keys[first:][:100]])} == {b"OK"}
+        answers = client.pipeline([("SET", key, b"y" * 1750) for key in keys[first:first + 100]])
+        assert {resp.plain(each) for each in answers} == {"OK"}
     assert peak_mib(server) < 96 - 12  # half of the reserve is left
 
 

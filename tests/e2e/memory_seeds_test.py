@@ -70,7 +70,8 @@ class Run:
         size, prefix = self.chance.choice(SIZES), f"{len(self.fills)}:"
         lifetime = self.chance.choice([None, None, 300, 2000])
         value, count = b"x" * size, min(KEYS_MAX, self.memory_max * 5 // 4 // size)
-        requests = (("SET", f"{prefix}{n}", value, *(("PX", lifetime) if lifetime and n % 8 else ())) for n in range(count))
+        expiry = ("PX", lifetime) if lifetime else ()
+        requests = (("SET", f"{prefix}{n}", value, *(expiry if n % 8 else ())) for n in range(count))
         self.fills.append((prefix, max(1, self.send(requests, size, until_refused=True)), size))
 
     def delete_most(self):
@@ -101,6 +102,7 @@ class Run:
         """Many clients begin long requests, or don't read their long answers."""
         value, server = b"c" * 1_000_000, self.any_server()
         self.send([("SET", "page", value)])
+        call = rpc.frame(rpc.HELLO, bytes(5)) + rpc.frame(rpc.REQUEST, value * 2, RPC_PUT, 1)
         port, data = self.chance.choice([
             ("resp", resp.encode("SET", "page", value)),
             ("resp", resp.encode("GET", "page") * 20),
@@ -108,7 +110,7 @@ class Run:
             ("tcp", b"PUT page %b\n" % value * 2),
             ("tcp", b"GET page\n" * 20),
             ("memcache", b"set page 0 0 1000000\r\n%b\r\n" % value),
-            *[("rpc", rpc.frame(rpc.HELLO, bytes(5)) + rpc.frame(rpc.REQUEST, value * 2, RPC_PUT, 1))] * (self.phase > 1)])
+            *[("rpc", call)] * (self.phase > 1)])
         print(port, data[:20], end=" ")
         with contextlib.ExitStack() as links:
             crowd = [links.enter_context(server.connect(port)) for _ in range(self.limit_mib)]
@@ -128,7 +130,8 @@ class Run:
         if self.phase != 3:
             value = b"m" * 200_000
             eventually(lambda: self.any_server().call("DEL", "first") in (0, 1), what="the others take no write")
-            self.send([("DEL", *(f"{prefix}{n}" for n in range(400_000 // size + 1))) for prefix, _, size in self.fills])
+            for prefix, _, size in self.fills:
+                self.send([("DEL", *(f"{prefix}{n}" for n in range(400_000 // size + 1)))])
             self.send([("SET", "missed", value)] * 400, len(value))
         self.servers.start(node)
         self.servers[node].comes_to_answer("GET absent", "NOT_FOUND$")

@@ -20,7 +20,7 @@ namespace kv::host {
 namespace {
 
 bool is_guarded = false;
-std::size_t request_weight = 1;
+bool guards_a_replica = false;
 std::atomic<bool> was_short{false};
 
 struct Use {
@@ -124,12 +124,8 @@ std::uint64_t spare_memory(std::size_t threads_to_come) {
   return bytes;
 }
 
-std::uint64_t memory_for_buffers() {
-  return memory_beside([](std::uint64_t reserve) { return reserve / 2; });
-}
-
 void guard_memory(bool is_replica) {
-  request_weight = is_replica ? 4 : 1;
+  guards_a_replica = is_replica;
   is_guarded = true;
 }
 
@@ -150,9 +146,15 @@ bool has_memory_for(std::size_t bytes) {
   return !is_guarded || spare_memory() > needed || memory_beside(kept_of) > 0;
 }
 
-/// A replica's write also goes into its log, its journal, and a message for each peer.
+/// A replica also copies a write to its log, its journal and its peers, and keeps those copies for
+/// a while. So many long writes must stop before they take any of the reserve.
 bool has_memory_for_request(std::size_t bytes) {
-  return has_memory_for(request_weight * bytes);
+  const std::uint64_t needed = 32 * std::uint64_t{bytes};
+  const auto kept_of = [needed](std::uint64_t reserve) {
+    return std::max(needed, std::min(reserve / 2 + needed, reserve));
+  };
+  return guards_a_replica ? spare_memory() > needed || memory_beside(kept_of) > 0
+                          : has_memory_for(bytes);
 }
 
 [[gnu::weak]] void release_free_pages() {

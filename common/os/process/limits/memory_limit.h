@@ -30,8 +30,6 @@ inline constexpr const char* cgroup_sharers_variable = "QUINTET_CGROUP_SHARERS";
 /// Measures the spare memory, as it will be with so many more threads. The limits count as they
 /// were at the first call. Without a limit it is no_memory_limit.
 std::uint64_t spare_memory(std::size_t threads_to_come = 0);
-/// Measures how much more the buffers of connections may take.
-std::uint64_t memory_for_buffers();
 
 /// Turns on the functions below. A server under a limit calls it before it starts a thread.
 void guard_memory(bool is_replica);
@@ -41,7 +39,7 @@ bool was_memory_short();
 /// Measures whether a request or an answer of this size may go on. Up to an eighth of the reserve,
 /// it may while half of the reserve is left.
 bool has_memory_for(std::size_t bytes);
-/// The same for a request that is arriving. In a replica it counts four times.
+/// The same for a request that is arriving. A replica needs more for it.
 bool has_memory_for_request(std::size_t bytes);
 /// Only a client's connection that holds so much is closed for a lack of memory.
 inline constexpr std::size_t closable_bytes_min = 64 * 1024;
