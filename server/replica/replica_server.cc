@@ -549,6 +549,11 @@ host::ReplicaHost::Options ReplicaParts::host_options(Random& chance) {
   const host::ServerFlags& server = flags.server;
   const bool has_begun =
       founded_by_step || host::has_owner(server.data) || began_as_founder(disk, server.data);
+  // A write that waits here can't be closed any more, and its execution makes several copies.
+  const std::size_t usual_bytes = host::ReplicaHost::Options{}.request_bytes_max;
+  const std::size_t request_bytes_max =
+      memory_guard ? std::clamp(server.memory_max.value / 4, 2 * command_bytes_max, usual_bytes)
+                   : usual_bytes;
   return {
       .self = server.node,
       // The host refuses a directory whose stored founders differ from `founders`. An empty string
@@ -564,6 +569,7 @@ host::ReplicaHost::Options ReplicaParts::host_options(Random& chance) {
       .segment_bytes = flags.segment_bytes,
       .request_timeout = flags.answer_timeout,
       .drain_timeout = flags.drain_timeout,
+      .request_bytes_max = request_bytes_max,
       .snapshot_every_bytes = flags.snapshot_every.value,
       .gauges = guarded_gauges(),
       .serving =
