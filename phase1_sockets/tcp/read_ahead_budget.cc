@@ -114,8 +114,8 @@ void ReadAheadBudget::check_memory() {
     return;
   }
   const std::size_t wanted = goal - used_bytes_ + check_step_bytes;
-  const std::size_t found = std::min<std::uint64_t>(
-      host::mappable_bytes(wanted + host::spare_memory_bytes), host::spare_memory());
+  const std::size_t found = host::mappable_bytes(
+      std::min<std::uint64_t>(wanted + host::spare_memory_bytes, host::spare_memory()));
   const std::size_t affordable = found - std::min(found, host::spare_memory_bytes);
   checked_bytes_ = std::max(checked_bytes_, used_bytes_ + affordable);
   if (affordable < wanted) {
