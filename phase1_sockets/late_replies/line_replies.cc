@@ -1,4 +1,5 @@
 // How a LineConnection waits for a reply that comes after submit(), and repeats deferred reads.
+#include "common/os/process/limits/memory_limit.h"
 #include "phase1_sockets/line_connection.h"
 
 namespace kv::sockets {
@@ -34,7 +35,13 @@ void LineConnection::on_late_reply(std::uint64_t number, const Reply& reply, Rep
 
 void LineConnection::deliver(std::uint64_t number, const Reply& reply, ReplySpace space) {
   const std::size_t bytes = reply.value.size();
-  answer_late(number, reply, space);
+  // Only a read has a long reply. Its copy in the output can take twice as much memory.
+  if (bytes >= host::closable_bytes_min && !host::has_memory_for(0)) [[unlikely]] {
+    answer_late(number, {.status = Status::unavailable, .why = Bytes{host::why_memory_is_short}},
+                space);
+  } else {
+    answer_late(number, reply, space);
+  }
   budget_.end_transit(bytes);  // the budget counts them as output now
 }
 

@@ -282,7 +282,7 @@ void Learner::drop_old() {
   const std::size_t bytes_max = std::min(
       options_.log_bytes_max, std::max(options_.log_bytes_worth, machine().memory_bytes() / 2));
   while (kept_from() <= applied() && beyond(bytes_max, options_.log_slots_max)) {
-    if (server_.needs(kept_from()) &&
+    if (server_.needs(kept_from()) && !options_.lacks_memory() &&
         !beyond(options_.read_log_bytes_max, options_.read_log_slots_max)) {
       return;
     }

@@ -245,7 +245,8 @@ void RaftStore::apply_committed(Effects& out) {
   }
   free_if_long(reply_);
   resolve_earlier_terms(out);
-  raft_.trim_log(log_bytes_worth_keeping(), options_.transfer_log_bytes_max);
+  raft_.trim_log(log_bytes_worth_keeping(),
+                 options_.lacks_memory() ? 0 : options_.transfer_log_bytes_max);
   if (leader_sample_ && leader_sample_->index <= applied_) {
     compare(*leader_sample_, out);
   }

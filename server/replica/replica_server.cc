@@ -339,7 +339,7 @@ std::vector<host::ReplicaGauge> ReplicaParts::guarded_gauges() {
         end_if_default_is_too_low();
       }
       if (memory_guard_binds) {
-        clock.set_memory_max(limits.limit_at(static_cast<std::uint64_t>(bytes)));
+        clock.set_memory_max(limits.measure_if_due(static_cast<std::uint64_t>(bytes)));
       }
       return bytes;
     };

@@ -41,10 +41,10 @@ class MemoryGuard {
     const bool is_calm = used_bytes == measured_bytes_ && !is_in_shortage_ && !was_memory_short();
     return is_calm ? memory_max_ : measure_if_due(used_bytes);
   }
-
- private:
+  /// The same for a replica, whose log can grow while its store does not. It reads the clock.
   std::uint64_t measure_if_due(std::uint64_t used_bytes);
 
+ private:
   const std::uint64_t memory_max_;
   const std::function<bool()> is_short_;
   Log& log_;

@@ -145,10 +145,11 @@ class Run:
 
     def takes_writes_again(self):
         value = b"x" * 100_000
-        with contextlib.closing(self.any_server().resp()) as client:
-            eventually(lambda: client.call("FLUSHALL") == "OK")
-            for key in range(self.memory_max // 3 // len(value)):
-                eventually(lambda: client.call("SET", key, value), "OK".__eq__, what=f"write {key} is refused")
+        server = self.any_server()
+        eventually(lambda: server.call("FLUSHALL") == "OK")
+        for key in range(self.memory_max // 3 // len(value)):  # the last crowd may still hold its memory
+            eventually(lambda: server.call("SET", key, value), "OK".__eq__, despite=ConnectionError,
+                       what=f"write {key} is refused")
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -13,8 +13,12 @@ namespace {
 /// Chunks of a snapshot have up to a quarter of a MiB: a few values fill one.
 const Bytes long_value(100'000, 'x');
 
+bool is_memory_short = false;
+
 PaxosOptions few_kept() {
+  is_memory_short = false;
   PaxosOptions options;
+  options.lacks_memory = [] { return is_memory_short; };
   options.log_slots_max = 4;
   return options;
 }
@@ -131,6 +135,19 @@ BOOST_AUTO_TEST_CASE(while_another_catches_up_the_log_is_kept_from_where_it_is) 
   pass(2 * options.snapshot_transfer_timeout);
   choose(1);
   BOOST_TEST(first.kept_from().value + options.log_slots_max >= chosen);
+}
+
+BOOST_AUTO_TEST_CASE(a_learner_that_lacks_memory_keeps_no_log_for_another) {
+  choose(100, long_value);
+  second.catch_up_to(now, {chosen});
+  pass(std::chrono::milliseconds{35});
+  BOOST_TEST(second.receives_snapshot());
+  is_memory_short = true;
+  choose(1000);
+  BOOST_TEST(first.kept_from().value + options.log_slots_max >= chosen);
+  second.catch_up_to(now, {chosen});
+  pass(2 * long_enough);
+  BOOST_TEST(second_is_there());
 }
 
 BOOST_AUTO_TEST_CASE(values_that_come_late_make_a_snapshot_from_another_learner_needless) {

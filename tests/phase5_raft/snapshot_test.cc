@@ -276,6 +276,22 @@ BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_a_snapshot_slowly
   BOOST_TEST(group.raft(1).log().bytes() < 700U * 1024);
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_that_lacks_memory_keeps_no_log_for_the_receiver_of_a_snapshot) {
+  RaftReplicaOptions options = small_log_limits();
+  options.lacks_memory = [] { return true; };
+  RaftGroup group{3, options};
+  BOOST_REQUIRE(group.make_leader(1));
+  group.cut(3);
+  write_long_values(group, 1, 40);
+  group.heal();
+  BOOST_REQUIRE(group.run_until([&] { return group.raft(1).sending_snapshot(); }));
+  group.cut(3);
+  write_long_values(group, 1, 50);
+  BOOST_TEST(group.raft(1).log().bytes() <= 2 * options.log_bytes_kept);
+  group.heal();
+  BOOST_TEST(group.run_until([&] { return group.raft(3).commit() == group.raft(1).commit(); }));
+}
+
 BOOST_AUTO_TEST_CASE(writes_continue_after_a_snapshot_transfer_for_which_much_log_was_kept) {
   for (const bool is_taken : {false, true}) {
     RaftGroup group{3, small_log_limits()};
