@@ -13,13 +13,17 @@
 #include <exception>
 #include <new>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/os/process/limits/memory_limit.h"
 #include "common/store/table/value_memory.h"
 
 /// The environment variable MALLOC_CONF overrides each of these.
-const char* malloc_conf =
+constexpr std::string_view settings =
+    // Only under `ulimit -v`: jemalloc would map blocks ahead of their use, and never return the
+    // unused end of one. In time those ends would take all addresses.
+    "retain:false,"
     // Any thread reuses what another has freed. Unlike glibc's, this arena has no common lock. Most
     // calls end in the thread's own cache, and behind that each size up to 14 KiB has its own lock.
     // Only whole pages come from one pool.
@@ -32,6 +36,7 @@ const char* malloc_conf =
     "dirty_decay_ms:2000,"
     // Huge pages would make a small heap several times as large.
     "thp:never";
+const char* malloc_conf = &settings[settings.find(',') + 1];
 
 namespace {
 
@@ -109,16 +114,14 @@ void keep_mappings_whole() {
   }
 }
 
-/// jemalloc maps ever larger blocks ahead of their use. Under `ulimit -v`, those would take the
-/// addresses that a replica needs for its threads after it has read its data. Smaller blocks than
-/// these would waste much at their ends, where no long value fits.
-void map_little_ahead() {
+/// It runs before any library's constructor, because jemalloc reads its settings only once.
+void follow_address_limit() {
   if (rlimit limit{}; ::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-    std::size_t bytes = 8 * 1024 * 1024;
-    mallctl("arena.0.retain_grow_limit", nullptr, nullptr, &bytes, sizeof bytes);
+    malloc_conf = &settings.front();
     unmapped_bytes_min = limit.rlim_cur / 65'536;  // each gap costs one of 65,530 mappings
   }
 }
+[[gnu::used, gnu::section(".preinit_array")]] void (*const first_call)() = follow_address_limit;
 
 /// Returns the size that new threads' stacks had so far.
 std::size_t exchange_stack_bytes(std::size_t fresh) {
@@ -149,7 +152,6 @@ void start_background_thread() {
   is_under_valgrind = has_valgrinds_library();
   if (!is_under_valgrind) {
     keep_mappings_whole();
-    map_little_ahead();
     start_background_thread();
   }
 }

@@ -17,7 +17,8 @@ from harness.waiting import eventually
 
 pytestmark = [pytest.mark.ci, pytest.mark.busy]
 
-SEEDS = range(1, int(os.environ.get("QUINTET_MEMORY_SEEDS", "5")) + 1)
+# 43 needs Paxos to drop the log for a peer. 47 and 84 have a crowd of readers, in a cgroup and in an address space.
+SEEDS = sorted({*range(1, int(os.environ.get("QUINTET_MEMORY_SEEDS", "5")) + 1), 43, 47, 84})
 SIZES = [60, 400, 520, 900, 1100, 2100, 5000, 14_400, 16_400, 70_000, 300_000, 524_288, 1_000_000]
 KEYS_MAX = 150_000  # of one fill, which Python would otherwise take long for
 RPC_PUT = 17
