@@ -111,9 +111,7 @@ std::unique_ptr<Replica> make(const server::ReplicaSettings& given, const Settin
   options.log_level = given.log_level;
   options.mark_after = given.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = given.feature_level_max;
-  if (!given.recorded) {  // a replay could not repeat a shortage
-    options.lacks_memory = host::was_memory_short;
-  }
+  options.lacks_memory = host::was_memory_short;
   std::unique_ptr<paxos::PaxosReplica> replica =
       settings.colocate || given.recorded
           ? std::make_unique<paxos::PaxosReplica>(given.self, given.nodes, options)

@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/os/clock.h"
 #include "common/os/process/thread_name.h"
+#include "common/store/table/value_memory.h"
 #include "common/wire/link_signal.h"
 
 namespace kv::paxos {
@@ -173,7 +174,12 @@ bool RoleThreads::RoleThread::wait_for_letters(std::vector<Letter>& letters, Ins
   if (until == never) {
     wakes_.wait(lock, something);
   } else {
-    wakes_.wait_until(lock, host::steady_time_of(until), something);
+    // Waiting reads are due at once. Their answers must not pile up while the host collects none.
+    while (!wakes_.wait_until(lock, host::steady_time_of(until), something) &&
+           part_ == Part::learner &&
+           replica_.outbox_bytes_ >= (is_memory_tight() ? 1 : turn_answer_bytes_max)) {
+      until = host::run_now() + std::chrono::milliseconds{1};
+    }
   }
   letters.swap(mailbox_);
   mailbox_bytes_ = 0;
@@ -313,6 +319,7 @@ void RoleThreads::deliver(Part part, Letter letter, WakePolicy wake_policy) {
 
 void RoleThreads::deliver_home(Letter letter) {
   const MutexLock lock{home_mutex_};
+  outbox_bytes_ += letter.message->size();
   home_letters_.push_back(std::move(letter));
   has_effects_.store(true);
 }

@@ -40,9 +40,7 @@ std::unique_ptr<Replica> make(const server::ReplicaSettings& settings, RaftRepli
   options.disks.mark_after = settings.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = settings.feature_level_max;
   options.tells_first_commit = true;
-  if (!settings.recorded) {  // a replay could not repeat a shortage
-    options.lacks_memory = host::was_memory_short;
-  }
+  options.lacks_memory = host::was_memory_short;
   auto replica = std::make_unique<RaftReplica>(settings.self, settings.nodes, options);
   replica->set_address(settings.address);
   return replica;

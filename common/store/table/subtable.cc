@@ -564,7 +564,7 @@ void Subtable::compact_if_sparse() {
   const std::size_t used = chunks_bytes_ - (chunk_bytes - last_chunk_used_);
   const std::size_t dead = used - live_bytes_;
   // A full store still takes shorter values. Their gaps must not take the last memory.
-  const bool is_tight = values_lack_memory != nullptr && values_lack_memory();
+  const bool is_tight = is_memory_tight();
   if ((dead > chunk_bytes && dead * (is_tight ? 32 : 4) > used) ||
       (is_tight && values_dropped_ > values_outside_ / 32)) {
     compact();

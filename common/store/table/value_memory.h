@@ -12,7 +12,12 @@ void* allocate_value(std::size_t bytes);
 void free_value(void* memory);
 
 /// A server under a limit of memory sets this at its start. A subtable then also moves its values
-/// together when it compacts, and it compacts earlier while this function returns true.
+/// together when it compacts.
 inline bool (*values_lack_memory)() = nullptr;
+
+/// While this is true, the store spends time to save memory.
+inline bool is_memory_tight() {
+  return values_lack_memory != nullptr && values_lack_memory();
+}
 
 }  // namespace kv

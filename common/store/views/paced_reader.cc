@@ -3,8 +3,17 @@
 #include <utility>
 
 #include "common/kv/command_group.h"
+#include "common/store/table/value_memory.h"
 
 namespace kv {
+namespace {
+
+/// An answer is copied several times on its way. So without spare memory, a turn makes fewer.
+std::size_t weight_of(ByteView answer) {
+  return is_memory_tight() ? 8 * answer.size() : answer.size();
+}
+
+}  // namespace
 
 bool PacedReader::read(Instant now, Instant deadline, StateMachine& machine, const Command& command,
                        Reply& reply) {
@@ -12,7 +21,8 @@ bool PacedReader::read(Instant now, Instant deadline, StateMachine& machine, con
     return read_one(now, deadline, machine, command, reply);
   }
   GroupReader reader{command, grouped_};
-  for (std::size_t number = 0; replies_.size() < group_reply_bytes_max && reader.next(); ++number) {
+  for (std::size_t number = 0; weight_of(replies_) < group_reply_bytes_max && reader.next();
+       ++number) {
     if (number < done_) {
       continue;
     }
@@ -39,7 +49,7 @@ bool PacedReader::read_one(Instant now, Instant deadline, StateMachine& machine,
   }
   const std::uint64_t before = machine.store().read_work();
   machine.read(command, reply);
-  budget_.spend(now, machine.store().read_work() - before, reply.value.size());
+  budget_.spend(now, machine.store().read_work() - before, weight_of(reply.value));
   return true;
 }
 

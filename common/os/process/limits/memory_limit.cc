@@ -137,11 +137,13 @@ bool was_memory_short() {
   return was_short;
 }
 
-/// A request is copied several times on its way, and a buffer that grows takes twice its size.
+/// An answer is copied several times on its way, and a buffer that grows takes twice its size. A
+/// single server makes half of those copies before it asks, and a replica most of them afterwards.
 bool has_memory_for(std::size_t bytes) {
   const std::uint64_t needed = 8 * std::uint64_t{bytes};
   const auto kept_of = [needed](std::uint64_t reserve) {
-    return std::max(needed, reserve) - reserve / 2;
+    return guards_a_replica ? std::max(needed, reserve / 2)
+                            : std::max(needed, reserve) - reserve / 2;
   };
   return !is_guarded || spare_memory() > needed || memory_beside(kept_of) > 0;
 }

@@ -36,8 +36,8 @@ void guard_memory(bool is_replica);
 bool is_memory_guarded();
 /// Returns true if the last measurement of any thread found no spare memory.
 bool was_memory_short();
-/// Measures whether a request or an answer of this size may go on. Up to an eighth of the reserve,
-/// it may while half of the reserve is left.
+/// Measures whether a request or an answer of this size may go on. It needs half of the reserve,
+/// or about eight times its size if that is more.
 bool has_memory_for(std::size_t bytes);
 /// The same for a request that is arriving. A replica needs more for it.
 bool has_memory_for_request(std::size_t bytes);
