@@ -200,7 +200,9 @@ def test_a_full_store_serves_an_eighth_of_the_reserve_and_refuses_much_more(box)
     fill(client, 100_000)
     assert client.call("MGET", *range(80)) == ["x" * 100_000] * 80
     assert "lacks the memory" in client.call("MGET", *range(300))
+    peak_kib = memory_kib(server.pid, "VmPeak")
     assert "lacks the memory" in client.call("EVAL", "return #string.rep('x', 30e6)", 0)
+    assert memory_kib(server.pid, "VmPeak") == peak_kib  # it is refused before it has built the string
     assert client.call("MSET", *["key", b"y" * 1_000_000] * 30).startswith("OOM the server is near its limit")
     assert server.call("STRLEN", 0) == 100_000
 

@@ -97,6 +97,7 @@ class Run:
                 ("SADD", "set", *range(min(total // 20, 300_000))),
                 ("KEYS", "*"),
                 ("EVAL", f"return #string.rep('x', {total})", 0)], 3):
+            print(request[0], f"of {len(request)} words for {total // MIB} MiB,", end=" ")
             self.send([request])
 
     def crowd(self):

@@ -76,6 +76,9 @@ inline void need_memory(lua_State* lua, std::size_t bytes) {
   if (bytes > context.bytes_max || context.bytes > context.bytes_max - bytes) {
     stop_script(lua, why_script_is_too_large);
   }
+  if (!context.budget().fits_memory(context.bytes + bytes)) {
+    raise_if_stopped(lua);
+  }
 }
 
 /// During a run it pays for the string, but the script stops only at the next spend() or hook.
