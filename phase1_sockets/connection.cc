@@ -86,7 +86,7 @@ void Connection::plan_next_turn() {
   if (!stream_.has_unsent() && quiet()) {  // we owe the client nothing
     if (closer_.is_flushing()) {
       if (closer_.take_memory_error()) {
-        late_output() += memory_error(host::why_memory_is_short);
+        late_output() += memory_error(host::why_client_is_closed);
         return context_.loop->again(*this);
       }
       publish_output_size();
@@ -125,10 +125,10 @@ inline bool Connection::has_work() const {
   return (state_ == State::paused || (quiet() && !is_listening())) && !is_output_full();
 }
 
-/// A request that is still arriving must also find the memory for its execution.
 bool Connection::lacks_memory() const {
-  return held_bytes() + queued_bytes() + waiting_bytes() >= host::closable_bytes_min &&
-         !host::has_memory_for_request(is_reading() ? held_bytes() : 0);
+  const std::size_t input_bytes = held_bytes();
+  return !host::may_connection_hold(input_bytes + queued_bytes() + waiting_bytes(),
+                                    is_reading() ? input_bytes : 0);
 }
 
 inline bool Connection::may_read_ahead() const {

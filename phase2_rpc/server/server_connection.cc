@@ -398,11 +398,11 @@ void ServerConnection::linger(Instant now) {
 
 void ServerConnection::end_if_memory_lacks() {
   const std::size_t output_bytes = core_.output_bytes() + stream_.held_bytes();
-  if (core_.held_bytes() + core_.bytes_in_flight() + output_bytes < host::closable_bytes_min ||
-      host::has_memory_for_request(core_.held_bytes())) {
+  if (host::may_connection_hold(core_.held_bytes() + core_.bytes_in_flight() + output_bytes,
+                                core_.held_bytes())) {
     return;
   }
-  const Error error{std::string{host::why_memory_is_short}};
+  const Error error{std::string{host::why_client_is_closed}};
   core_.refuse_input(Code::unavailable, error.message);
   output_bytes >= host::closable_bytes_min ? close(error) : finish(error);
 }

@@ -373,7 +373,9 @@ void ReplicaParts::on_members(const MemberList& members) {
     memory_guard_binds = true;
     clock.set_memory_max(flags.server.memory_max.value);
   }
-  is_joining = members.handshake.state == DiskMemberState::waiting;
+  // In phase 3 the data arrives with the vote, and a member that ends would stop even deletes.
+  is_joining =
+      members.handshake.state == DiskMemberState::waiting && program.quorum == Quorum::majority;
   if (members.handshake.list.members.size() > 1 && is_restored_alone.exchange(false)) {
     const std::string path = flags.server.data + "/" + restored_alone_file;
     if (const std::error_code error = disk.remove(path)) {

@@ -231,6 +231,27 @@ def test_too_many_uploads_get_an_error_that_names_the_cause(box, port, start, er
     assert idle.call("GET", "first") == "1" and peak_mib(server) < 64
 
 
+def test_many_short_uploads_do_not_pass_the_limit(box):
+    server = start_server(box, 1, wrapper=in_imitated_cgroup(box, 48), resp=0, threads=1)
+    client = client_of(box, server)
+    fill(client, 10_000)
+    for _ in range(700):
+        box.keep(server.connect("resp")).sendall(resp.encode("SET", "page", b"x" * 60_000)[:-10])
+    server.log.shows("event=closed .*why=memory")
+    assert client.call("GET", "first") == "1" and peak_mib(server) < 48
+
+
+def test_subscribers_that_do_not_read_do_not_pass_the_limit(box):
+    server = start_server(box, 1, wrapper=in_imitated_cgroup(box, 96), resp=0, threads=1)
+    client = client_of(box, server)
+    fill(client, 10_000)
+    for channel in range(5):
+        assert resp.Client(box.keep(server.connect("resp"))).call("SUBSCRIBE", channel)[2] == 1
+    for number in range(2000):
+        assert isinstance(client.call("PUBLISH", number % 5, b"x" * 50_000), int)
+    assert peak_mib(server) < 96
+
+
 def test_the_replicas_of_a_local_cluster_share_their_cgroup(box):
     words = " ".join(f"'{word}'" for word in in_imitated_cgroup(box, 384))
     box.write("limited", f'#!/bin/sh\nexec {words} {box.program("phase5_server")} "$@"\n').chmod(0o755)

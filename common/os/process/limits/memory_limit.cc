@@ -148,15 +148,20 @@ bool has_memory_for(std::size_t bytes) {
   return !is_guarded || spare_memory() > needed || memory_beside(kept_of) > 0;
 }
 
-/// A replica also copies a write to its log, its journal and its peers, and keeps those copies for
-/// a while. So many long writes must stop before they take any of the reserve.
-bool has_memory_for_request(std::size_t bytes) {
-  const std::uint64_t needed = 32 * std::uint64_t{bytes};
+bool may_connection_hold(std::size_t bytes, std::size_t arriving_bytes) {
+  constexpr std::size_t harmless_bytes = 2 * 1024;  // the connection itself takes about as much
+  if (bytes < closable_bytes_min) {
+    return bytes < harmless_bytes || spare_memory() > 0 ||
+           memory_beside([](std::uint64_t reserve) { return reserve / 4; }) > 0;
+  }
+  // A replica also copies a write to its log, its journal and its peers, and keeps those copies for
+  // a while. So many long writes must stop before they take any of the reserve.
+  const std::uint64_t needed = 32 * std::uint64_t{arriving_bytes};
   const auto kept_of = [needed](std::uint64_t reserve) {
     return std::max(needed, std::min(reserve / 2 + needed, reserve));
   };
   return guards_a_replica ? spare_memory() > needed || memory_beside(kept_of) > 0
-                          : has_memory_for(bytes);
+                          : has_memory_for(arriving_bytes);
 }
 
 [[gnu::weak]] void release_free_pages() {

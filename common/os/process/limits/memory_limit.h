@@ -39,12 +39,16 @@ bool was_memory_short();
 /// Measures whether a request or an answer of this size may go on. It needs half of the reserve,
 /// or about eight times its size if that is more.
 bool has_memory_for(std::size_t bytes);
-/// The same for a request that is arriving. A replica needs more for it.
-bool has_memory_for_request(std::size_t bytes);
-/// Only a client's connection that holds so much is closed for a lack of memory.
+/// Measures whether a client's connection may go on. It holds `bytes` of requests and answers, and
+/// `arriving_bytes` of those are of an incomplete request, which has yet to be executed.
+bool may_connection_hold(std::size_t bytes, std::size_t arriving_bytes);
+/// A connection that holds less stays until three quarters of the reserve are gone.
 inline constexpr std::size_t closable_bytes_min = 64 * 1024;
 inline constexpr std::string_view why_memory_is_short =
     "the server is near its limit of memory (cgroup or ulimit -v)";
+inline constexpr std::string_view why_client_is_closed =
+    "the server is near its limit of memory (cgroup or ulimit -v), or this request is too long for "
+    "it";
 
 /// Returns the allocator's free pages to the system now. The servers replace this function
 /// (server/allocator/allocator.cc).
