@@ -61,6 +61,7 @@ def test_the_retry_of_a_refused_write_is_executed_or_told_to_take_a_new_id(box, 
     assert servers[0].ask("@c.1 PUT job done") == full
     assert servers[0].ask("DELETE large") == "OK"
     for server in servers:
+        server.ask("GET large")  # a follower that lags would answer the retry when it applies the first attempt
         again = server.ask("@c.1 PUT job done")
         assert again == "@c.1 OK" if phase <= 3 else again.startswith(full) and "new ID" in again
     assert servers[0].ask("@c.2 PUT job done") == "@c.2 OK"
