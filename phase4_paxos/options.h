@@ -100,8 +100,6 @@ struct PaxosOptions {
   /// The same while another learner is catching up, from its position on.
   std::size_t read_log_bytes_max = 128 * 1024 * 1024;
   std::size_t read_log_slots_max = 512 * 1024;
-  /// While this returns true, the learner keeps no more for one that is catching up.
-  bool (*lacks_memory)() = [] { return false; };
 
   SessionBounds sessions;
   Duration mark_after{};                                  // see DiskIdentity::Options

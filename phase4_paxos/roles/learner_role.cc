@@ -6,6 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
+#include "common/store/table/value_memory.h"
 #include "common/wire/log_events.h"
 #include "phase4_paxos/learner.h"
 #include "phase4_paxos/requests/command_batch.h"
@@ -273,7 +274,7 @@ void Learner::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& s
 }
 
 /// Keeps as many applied values as are useful to others. While another learner is catching up, it
-/// keeps more. Otherwise that one would need snapshot after snapshot.
+/// keeps more, if it has the memory. Otherwise that one would need snapshot after snapshot.
 void Learner::drop_old() {
   const auto beyond = [this](std::size_t bytes, std::uint64_t slots) {
     return log_.applied_bytes() > bytes || applied() - kept_from() >= slots;
@@ -282,7 +283,7 @@ void Learner::drop_old() {
   const std::size_t bytes_max = std::min(
       options_.log_bytes_max, std::max(options_.log_bytes_worth, machine().memory_bytes() / 2));
   while (kept_from() <= applied() && beyond(bytes_max, options_.log_slots_max)) {
-    if (server_.needs(kept_from()) && !options_.lacks_memory() &&
+    if (server_.needs(kept_from()) && !is_memory_tight() &&
         !beyond(options_.read_log_bytes_max, options_.read_log_slots_max)) {
       return;
     }

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "common/os/process/limits/memory_limit.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase4_paxos/roles/threads_default.h"
 #include "phase4_paxos/threads/role_threads.h"
@@ -111,7 +110,6 @@ std::unique_ptr<Replica> make(const server::ReplicaSettings& given, const Settin
   options.log_level = given.log_level;
   options.mark_after = given.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = given.feature_level_max;
-  options.lacks_memory = host::was_memory_short;
   std::unique_ptr<paxos::PaxosReplica> replica =
       settings.colocate || given.recorded
           ? std::make_unique<paxos::PaxosReplica>(given.self, given.nodes, options)

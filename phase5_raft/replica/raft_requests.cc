@@ -6,6 +6,7 @@
 #include "common/kv/command_group.h"
 #include "common/kv/repeated_refusal.h"
 #include "common/kv/session_expiry.h"
+#include "common/store/table/value_memory.h"
 #include "common/wire/log_events.h"
 #include "phase5_raft/replica/raft_store.h"
 #include "phase5_raft/requests/log_command.h"
@@ -246,7 +247,7 @@ void RaftStore::apply_committed(Effects& out) {
   free_if_long(reply_);
   resolve_earlier_terms(out);
   raft_.trim_log(log_bytes_worth_keeping(),
-                 options_.lacks_memory() ? 0 : options_.transfer_log_bytes_max);
+                 is_memory_tight() ? 0 : options_.transfer_log_bytes_max);
   if (leader_sample_ && leader_sample_->index <= applied_) {
     compare(*leader_sample_, out);
   }

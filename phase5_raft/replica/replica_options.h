@@ -22,7 +22,6 @@ struct RaftReplicaOptions : RaftOptions {
   /// How much log is kept after a snapshot for the follower that receives it. Beyond it, the
   /// follower needs another snapshot.
   std::size_t transfer_log_bytes_max = 256 * 1024 * 1024;
-  bool (*lacks_memory)() = [] { return false; };  // while it returns true, no such log is kept
   std::size_t forward_bytes_max = 1024 * 1024;    // in one message, or one command
   std::size_t forwarded_bytes_max = 1024 * 1024;  // in flight to the leader
   /// After this time, an unanswered command stops counting towards forwarded_bytes_max.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <memory>
 
-#include "common/os/process/limits/memory_limit.h"
 #include "phase5_raft/replica/raft_replica.h"
 #include "server/replica/health/progress_gauges.h"
 
@@ -40,7 +39,6 @@ std::unique_ptr<Replica> make(const server::ReplicaSettings& settings, RaftRepli
   options.disks.mark_after = settings.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = settings.feature_level_max;
   options.tells_first_commit = true;
-  options.lacks_memory = host::was_memory_short;
   auto replica = std::make_unique<RaftReplica>(settings.self, settings.nodes, options);
   replica->set_address(settings.address);
   return replica;

@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/phase4_paxos/role_step.h"
+#include "tests/tight_memory.h"
 
 namespace kv::paxos {
 namespace {
@@ -13,12 +14,8 @@ namespace {
 /// Chunks of a snapshot have up to a quarter of a MiB: a few values fill one.
 const Bytes long_value(100'000, 'x');
 
-bool is_memory_short = false;
-
 PaxosOptions few_kept() {
-  is_memory_short = false;
   PaxosOptions options;
-  options.lacks_memory = [] { return is_memory_short; };
   options.log_slots_max = 4;
   return options;
 }
@@ -142,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_learner_that_lacks_memory_keeps_no_log_for_another) {
   second.catch_up_to(now, {chosen});
   pass(std::chrono::milliseconds{35});
   BOOST_TEST(second.receives_snapshot());
-  is_memory_short = true;
+  const TightMemory tight;
   choose(1000);
   BOOST_TEST(first.kept_from().value + options.log_slots_max >= chosen);
   second.catch_up_to(now, {chosen});

@@ -4,6 +4,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/phase5_raft/raft_group.h"
+#include "tests/tight_memory.h"
 
 namespace kv::raft {
 namespace {
@@ -277,8 +278,8 @@ BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_a_snapshot_slowly
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_that_lacks_memory_keeps_no_log_for_the_receiver_of_a_snapshot) {
-  RaftReplicaOptions options = small_log_limits();
-  options.lacks_memory = [] { return true; };
+  const RaftReplicaOptions options = small_log_limits();
+  const TightMemory tight;
   RaftGroup group{3, options};
   BOOST_REQUIRE(group.make_leader(1));
   group.cut(3);

@@ -15,7 +15,8 @@ void free_value(void* memory);
 /// together when it compacts.
 inline bool (*values_lack_memory)() = nullptr;
 
-/// While this is true, the store spends time to save memory.
+/// While this is true, the store and the protocols spend time to save memory. No result depends on
+/// it.
 inline bool is_memory_tight() {
   return values_lack_memory != nullptr && values_lack_memory();
 }
