@@ -36,6 +36,7 @@ constexpr std::string_view settings =
     "dirty_decay_ms:2000,"
     // Huge pages would make a small heap several times as large.
     "thp:never";
+/// By default jemalloc gets all settings but the first: see follow_address_limit().
 const char* malloc_conf = &settings[settings.find(',') + 1];
 
 namespace {
@@ -114,7 +115,8 @@ void keep_mappings_whole() {
   }
 }
 
-/// It runs before any library's constructor, because jemalloc reads its settings only once.
+/// Under `ulimit -v`, adds the first of the settings. This runs before any library's constructor,
+/// because jemalloc reads its settings at the first allocation.
 void follow_address_limit() {
   if (rlimit limit{}; ::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
     malloc_conf = &settings.front();

@@ -373,7 +373,8 @@ void ReplicaParts::on_members(const MemberList& members) {
     memory_guard_binds = true;
     clock.set_memory_max(flags.server.memory_max.value);
   }
-  // In phase 3 the data arrives with the vote, and a member that ends would stop even deletes.
+  // In phase 3, a replica that joins is a voter when it has the data. Its end would stop all
+  // writes, even deletes, so it stays.
   is_joining =
       members.handshake.state == DiskMemberState::waiting && program.quorum == Quorum::majority;
   if (members.handshake.list.members.size() > 1 && is_restored_alone.exchange(false)) {

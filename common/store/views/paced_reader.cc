@@ -8,7 +8,8 @@
 namespace kv {
 namespace {
 
-/// An answer is copied several times on its way. So without spare memory, a turn makes fewer.
+/// An answer is copied several times on its way. Without spare memory it counts eight times, so
+/// that each turn answers fewer reads.
 std::size_t weight_of(ByteView answer) {
   return is_memory_tight() ? 8 * answer.size() : answer.size();
 }

@@ -137,8 +137,9 @@ bool was_memory_short() {
   return was_short;
 }
 
-/// An answer is copied several times on its way, and a buffer that grows takes twice its size. A
-/// single server makes half of those copies before it asks, and a replica most of them afterwards.
+/// An answer is copied several times on its way, and a buffer that grows takes twice its size. In
+/// phases 1 and 2, some copies exist already, and count as used. A replica makes most of them
+/// later.
 bool has_memory_for(std::size_t bytes) {
   const std::uint64_t needed = 8 * std::uint64_t{bytes};
   const auto kept_of = [needed](std::uint64_t reserve) {
@@ -149,7 +150,7 @@ bool has_memory_for(std::size_t bytes) {
 }
 
 bool may_connection_hold(std::size_t bytes, std::size_t arriving_bytes) {
-  constexpr std::size_t harmless_bytes = 2 * 1024;  // the connection itself takes about as much
+  constexpr std::size_t harmless_bytes = 2 * 1024;  // closing would free little
   if (bytes < closable_bytes_min) {
     return bytes < harmless_bytes || spare_memory() > 0 ||
            memory_beside([](std::uint64_t reserve) { return reserve / 4; }) > 0;
