@@ -39,7 +39,7 @@ void TimeWatch::check() {
     return;
   }
   warn_at_ = host::run_now() + warn_every;
-  const bool goes_on = service_.local() != nullptr || service_.store_level() >= fifth_feature_level;
+  const bool goes_on = service_.local() != nullptr || has(service_.store_level(), Feature::kept_time);
   host::LogWriter{log_}.write(
       Level::warn,
       wire::LogFields{}

@@ -195,8 +195,8 @@ Conversation::Route Conversation::route_of_request(const Service& service) {
   if (is_builtin(unread_)) {
     return Route::store;
   }
-  // At the first level, the jobs of one commit share a revision.
-  if (!service.gives_views() || service.store_level() == first_feature_level) {
+  // Without this feature, the jobs of one commit would share a revision.
+  if (!service.gives_views() || !has(service.store_level(), Feature::revision_per_script)) {
     return Route::single_job;
   }
   if (is_pipelined_job(unread_)) {

@@ -331,10 +331,10 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
   basis.script_bytes_max = script_bytes_max_;
   commands::Workspace items{*group.items, basis, commands::Workspace::Location::door};
   group.recording.clear();
-  if (service_.gives_views() && service_.store_level() >= third_feature_level) {
+  if (service_.gives_views() && has(service_.store_level(), Feature::commits_with_commands)) {
     items.record_in(&group.recording);
   }
-  const bool records_all_jobs = service_.store_level() >= fourth_feature_level;
+  const bool records_all_jobs = has(service_.store_level(), Feature::shortest_commits);
   group.may_choose_commands = records_all_jobs && !group.needs_writes;
   commands::CommitSize commit_size{group.items->guard_bytes(),
                                    {.may_hold_commands = items.recording() != nullptr,

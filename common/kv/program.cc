@@ -298,7 +298,7 @@ bool asks_for_view(const Command& command) {
 
 Stamp stamp_for_execution(const Command& command, std::uint64_t store_ms) {
   Stamp stamp = command.stamp;
-  if (command.verb != Verb::update || stamp.feature_level == first_feature_level ||
+  if (command.verb != Verb::update || !has(stamp.feature_level, Feature::commit_at_run_time) ||
       (ProgramReader{command.value}.number() & guarded_bit) == 0) {
     return stamp;
   }

@@ -189,7 +189,7 @@ class Replica {
 
 /// All members know how to keep this write in its place: see Replica::orders_writes().
 inline bool is_ordered(const Command& write) {
-  return write.stamp.feature_level >= third_feature_level;
+  return has(write.stamp.feature_level, Feature::ordered_writes);
 }
 
 inline constexpr std::size_t snapshot_chunk_bytes_max = 256 * 1024;

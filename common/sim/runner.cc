@@ -126,7 +126,7 @@ class Runner {
   /// meaning.
   void print_unwrapped(const std::string& lines) const { std::fputs(lines.c_str(), options_.out); }
   void print_left_out() const;
-  void add(const Report& report, Features features);
+  void add(const Report& report, RunFeatures features);
   std::string log_folder(std::uint64_t seed) const;
 
   const RunSource& source_;
@@ -160,8 +160,8 @@ bool Runner::load_scenario() {
                         "a scenario with 'after_restore' needs the flag --restores");
     return false;
   }
-  if (source_.named.has(Feature::restores) &&
-      source_.named.has_any({Feature::commands, Feature::operated})) {
+  if (source_.named.has(RunFeature::restores) &&
+      source_.named.has_any({RunFeature::commands, RunFeature::operated})) {
     // The features `commands` and `operated` need a single cluster, so they run after the restore.
     scenario_->follows_restore = true;
   }
@@ -304,7 +304,7 @@ void Runner::print_failure(const DrawnRun& run, std::uint64_t seed, const Report
   print("broken: {}\n  seed {}, at {:.6f} s, after {} steps\n  {}\n", report.invariant, seed,
         static_cast<double>(report.progress.now.time_since_epoch().count()) / 1e6,
         report.progress.steps, report.detail);
-  if (const Features shown = run.features & source_.counted; !shown.empty()) {
+  if (const RunFeatures shown = run.features & source_.counted; !shown.empty()) {
     print("  features:{}\n", names_of(shown));
   }
   print_unwrapped(fmt::format("repeat: {}{} --seed {}{}{}\n", options_.program,
@@ -389,14 +389,14 @@ void Runner::print_left_out() const {
            "outcome");
 }
 
-void Runner::add(const Report& report, Features features) {
+void Runner::add(const Report& report, RunFeatures features) {
   std::vector<std::uint64_t> counts;
   const auto take = [&counts](std::string_view, std::uint64_t count) { counts.push_back(count); };
   Counts::fields(report.counts, take);
   std::size_t next = 0;
   const auto sum = [&](std::string_view, std::uint64_t& count) { count += counts[next++]; };
   Counts::fields(sum_, sum);
-  if (source_.counted.empty() || features.has(Feature::operated)) {
+  if (source_.counted.empty() || features.has(RunFeature::operated)) {
     coverage_.add(report.excuse, report.reached);
   } else {
     coverage_.add_branches(report.reached);
@@ -433,12 +433,12 @@ Scenario draw_by_options(const ProtocolTraits& traits, const MakeProtocol& make,
 int run_simulations(const ProtocolTraits& traits, const MakeProtocol& make,
                     const RunnerOptions& options) {
   RunSource source{.traits = options.restores ? traits_of_restores(traits) : traits};
-  source.named.set(Feature::volumes, options.volumes);
-  source.named.set(Feature::ailing, options.ailing);
+  source.named.set(RunFeature::volumes, options.volumes);
+  source.named.set(RunFeature::ailing, options.ailing);
   source.draw = [&](std::uint64_t seed) {
     return DrawnRun{source.named, draw_by_options(source.traits, make, options, seed)};
   };
-  source.make = [&](Features) {
+  source.make = [&](RunFeatures) {
     std::unique_ptr<Protocol> protocol = make();
     if (options.restores) {
       dynamic_cast<OperatedProtocol&>(*protocol).operate_by_restores();

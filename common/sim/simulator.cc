@@ -229,7 +229,7 @@ void Simulator::restore(const RestoredState* backup) {
   const auto stays_slow = [](const Fault& fault) {
     return fault.kind == FaultKind::disk && fault.state == DiskState::slow && !fault.lasts;
   };
-  if (backup->feature_level < third_feature_level && scenario_.has_default_timeouts &&
+  if (!has(backup->feature_level, Feature::slow_disk_reports) && scenario_.has_default_timeouts &&
       std::ranges::any_of(scenario_.faults, stays_slow)) {
     return;
   }

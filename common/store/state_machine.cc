@@ -76,7 +76,7 @@ void StateMachine::apply_command(const Entry& entry, std::size_t number, Reply& 
       sessions_.save(command, time_, reply.status, reply.revision);
     }
   }
-  if (command.stamp.feature_level > first_feature_level) {
+  if (has(command.stamp.feature_level, Feature::checksum_of_changes)) {
     checksum_ = checksum_after(checksum_, command, time_, changed, reply);
   } else {
     encoded_.clear();

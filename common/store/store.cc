@@ -96,7 +96,7 @@ Basis Store::basis(const Stamp& stamp) const {
   if (clock_) {
     return basis_at(clock_(), stamp);
   }
-  if (stamp.feature_level < fifth_feature_level || stamp.now_ms == 0) {
+  if (!has(stamp.feature_level, Feature::kept_time) || stamp.now_ms == 0) {
     return basis_at(stamp.now_ms, stamp);
   }
   const bool is_too_old = stamp.now_ms + stamp_age_ms_max < time_ms_;

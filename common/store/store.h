@@ -200,9 +200,9 @@ class Store : public Items {
   std::size_t size() const;
   /// The number of all entries, not only items. A snapshot has this many.
   std::size_t entries() const { return entries_; }
-  /// What counts against the memory limit. Before level 5, scripts did too.
+  /// What counts against the memory limit. Without their own space, scripts do too.
   std::uint64_t used_bytes(FeatureLevel level = newest_feature_level) const {
-    return totals_.used_bytes + (level < fifth_feature_level ? totals_.script_bytes : 0);
+    return totals_.used_bytes + (has(level, Feature::script_space) ? 0 : totals_.script_bytes);
   }
   /// Bytes requested from the allocator, an open snapshot included. The allocator's own overhead is
   /// not counted (8 to 16 bytes for each 4 KiB).
@@ -296,7 +296,7 @@ class Store : public Items {
   /// A local store has begin_at() instead.
   bool lacks_epoch(const Stamp& stamp) const {
     return awaits_epoch_ ||
-           (revision_ < epoch_min && stamp.feature_level > first_feature_level && !clock_);
+           (revision_ < epoch_min && has(stamp.feature_level, Feature::revision_epochs) && !clock_);
   }
   void jump_to(Revision epoch);
   void await_revision();

@@ -7,7 +7,7 @@ namespace kv {
 
 bool Store::enter_epoch(const Stamp& stamp) {
   if (lacks_epoch(stamp) && stamp.now_ms > Stamp::time_unknown) {
-    const Revision least = stamp.feature_level > first_feature_level ? epoch_min : 0;
+    const Revision least = has(stamp.feature_level, Feature::revision_epochs) ? epoch_min : 0;
     jump_to(std::max(epoch_at(StoreTime{stamp.now_ms, stamp.ahead_ms}.utc_ms()), least));
   }
   return !lacks_epoch(stamp);

@@ -54,9 +54,9 @@ void Store::apply(const Command& command, Reply& reply) {
 }
 
 std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
-  if (command.stamp.feature_level > first_feature_level) {
+  if (has(command.stamp.feature_level, Feature::checksum_of_changes)) {
     digest_ = 0;
-    digests_whole_edits_ = command.stamp.feature_level < fourth_feature_level;
+    digests_whole_edits_ = !has(command.stamp.feature_level, Feature::digest_of_edits);
   }
   apply(command, reply);
   return std::exchange(digest_, std::nullopt).value_or(0);
@@ -205,7 +205,7 @@ ReplyView Store::apply_planned(const Command& command) {
   // Without the time, a later request can abort the whole command. At the first level, what a
   // request costs depends on the changes that its workspace holds.
   const bool commits_early =
-      writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
+      writes && now.now_ms > Stamp::time_unknown && has(now.feature_level, Feature::all_work_counted);
   expect_requests(first_attempt_requests(command));
   early_writes_ = 0;
   prepare_executor();

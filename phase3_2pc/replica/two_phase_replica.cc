@@ -474,7 +474,7 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
 
 /// The steps of a shared round are made for homes: without them nothing is forwarded.
 bool TwoPhaseReplica::may_share_rounds() const {
-  return options_.conflict == Conflict::home && feature_level() > first_feature_level &&
+  return options_.conflict == Conflict::home && has(feature_level(), Feature::shared_rounds) &&
          alive_.coordinator && alive_.participant && takes_part();
 }
 

@@ -26,8 +26,8 @@ std::vector<sim::RareBranch> rare_branches() {
   };
 }
 
-sim::ProtocolTraits traits_of(sim::Features features) {
-  const bool operated = features.has(sim::Feature::operated);
+sim::ProtocolTraits traits_of(sim::RunFeatures features) {
+  const bool operated = features.has(sim::RunFeature::operated);
   return {.name = "two_phase",
           .context = "phase=3",
           .cluster_sizes = operated ? std::vector<std::uint32_t>{1, 2, 3, 4, 5, 6, 7}
@@ -62,10 +62,10 @@ int main(int argc, char** argv) {
   }
   two_phase::TwoPhaseOptions options = two_phase::options_of(choices);
   options.log_level = program.writes_logs() ? Level::debug : Level::info;
-  const auto make = [&options](sim::Features features) {
+  const auto make = [&options](sim::RunFeatures features) {
     return two_phase::make_simulated_two_phase(
-        features.has(sim::Feature::commands) ? two_phase::with_eager_sharing(options) : options,
-        features.has(sim::Feature::operated));
+        features.has(sim::RunFeature::commands) ? two_phase::with_eager_sharing(options) : options,
+        features.has(sim::RunFeature::operated));
   };
   return program.run({.draw = {.traits = traits_of}, .make = make, .flags = flags_of(choices)});
 }

@@ -39,8 +39,8 @@ void make_hasty(paxos::PaxosOptions& paxos) {
   paxos.resend_after = std::chrono::milliseconds{10};
 }
 
-sim::ProtocolTraits traits_of(const paxos::PaxosOptions& paxos, sim::Features features) {
-  const bool operated = features.has(sim::Feature::operated);
+sim::ProtocolTraits traits_of(const paxos::PaxosOptions& paxos, sim::RunFeatures features) {
+  const bool operated = features.has(sim::RunFeature::operated);
   const bool elects = paxos.leadership == paxos::Leadership::one;
   const bool is_hasty = paxos.election_min < paxos::PaxosOptions{}.election_min;
   return {.name = "paxos",
@@ -57,15 +57,15 @@ sim::ProtocolTraits traits_of(const paxos::PaxosOptions& paxos, sim::Features fe
           .elects_leader = elects};
 }
 
-std::unique_ptr<sim::Protocol> make(paxos::PaxosOptions paxos, sim::Features features) {
-  const bool operated = features.has(sim::Feature::operated);
-  if (operated || features.has(sim::Feature::restores)) {
+std::unique_ptr<sim::Protocol> make(paxos::PaxosOptions paxos, sim::RunFeatures features) {
+  const bool operated = features.has(sim::RunFeature::operated);
+  if (operated || features.has(sim::RunFeature::restores)) {
     paxos.window_slots = 16;
   }
   if (operated) {
     paxos.log_level = std::min(paxos.log_level, Level::info);  // for rare_branches()
   }
-  return paxos::make_simulated_paxos(paxos, features.has(sim::Feature::apart), operated);
+  return paxos::make_simulated_paxos(paxos, features.has(sim::RunFeature::apart), operated);
 }
 
 struct Choices {
@@ -125,7 +125,7 @@ int main(int argc, char** argv) {
       .traits = std::bind_front(traits_of, options),
       .has_fixed_members = choices.leader == "none" || choices.memory != "durable",
       .has_role_threads = paxos::roles_have_threads_default};
-  draw.named.set(sim::Feature::apart, choices.apart);
+  draw.named.set(sim::RunFeature::apart, choices.apart);
   return program.run(
       {.draw = draw, .make = std::bind_front(make, options), .flags = flags_of(choices)});
 }

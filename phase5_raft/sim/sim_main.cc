@@ -25,8 +25,8 @@ std::vector<sim::RareBranch> rare_branches() {
   };
 }
 
-sim::ProtocolTraits traits_of(sim::Features features) {
-  const bool operated = features.has(sim::Feature::operated);
+sim::ProtocolTraits traits_of(sim::RunFeatures features) {
+  const bool operated = features.has(sim::RunFeature::operated);
   return {.name = "raft",
           .context = "phase=5",
           .cluster_sizes = operated ? std::vector<std::uint32_t>{1, 2, 3, 4, 5, 6, 7}
@@ -48,8 +48,8 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   const Level level = program.writes_logs() ? Level::debug : Level::info;
-  const auto make = [level](sim::Features features) {
-    return raft::make_simulated_raft(level, features.has(sim::Feature::operated));
+  const auto make = [level](sim::RunFeatures features) {
+    return raft::make_simulated_raft(level, features.has(sim::RunFeature::operated));
   };
   return program.run({.draw = {.traits = traits_of}, .make = make});
 }

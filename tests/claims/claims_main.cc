@@ -33,16 +33,16 @@ struct Options {
 };
 
 /// What a seed has besides its faults.
-struct Features {
+struct RunFeatures {
   bool is_operated = false;  // its members change
   bool restarts = false;     // all nodes at once
   bool has_leases = false;
   bool is_diskless = false;
 };
 
-Features features_of(const Options& options, std::uint64_t seed) {
+RunFeatures features_of(const Options& options, std::uint64_t seed) {
   Random random{seed};
-  Features features;
+  RunFeatures features;
   features.is_operated = random.chance(0.5) && options.leader == "one";  // or Paxos refuses
   features.restarts = random.chance(0.4);
   features.has_leases = options.phase == 4 && options.leader == "one" && random.chance(0.25);
@@ -52,7 +52,7 @@ Features features_of(const Options& options, std::uint64_t seed) {
   return features;
 }
 
-std::unique_ptr<sim::Protocol> make_protocol(const Options& options, const Features& features) {
+std::unique_ptr<sim::Protocol> make_protocol(const Options& options, const RunFeatures& features) {
   if (options.phase == 3) {
     two_phase::TwoPhaseOptions two_phase = options_of(options.two_phase);
     two_phase.log_level = Level::debug;
@@ -71,7 +71,7 @@ std::unique_ptr<sim::Protocol> make_protocol(const Options& options, const Featu
 
 /// The faults of the protocol's own simulator. Its load is cut down and spread over their time,
 /// since a scene takes far longer than its operation.
-sim::Scenario scenario_of(std::uint32_t phase, const Features& features, std::uint64_t seed) {
+sim::Scenario scenario_of(std::uint32_t phase, const RunFeatures& features, std::uint64_t seed) {
   using Roles = std::vector<std::string_view>;
   sim::Scenario scenario =
       sim::draw_scenario({.name = "claims",
@@ -143,7 +143,7 @@ struct Tally {
 };
 
 bool holds(const Options& options, std::uint64_t seed, Tally& tally) {
-  const Features features = features_of(options, seed);
+  const RunFeatures features = features_of(options, seed);
   const std::unique_ptr<sim::Protocol> protocol = make_protocol(options, features);
   WatchedRun run =
       watch_run(*protocol, options.phase, scenario_of(options.phase, features, seed), seed);

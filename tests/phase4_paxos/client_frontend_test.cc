@@ -76,7 +76,7 @@ BOOST_AUTO_TEST_CASE(a_batch_follows_the_open_one_before_it_until_that_is_given_
     return BatchWindows{}.is_early(read_batch_id(rest).value_or(BatchId{}));
   };
   Command write = put("v", "");
-  write.stamp = {.now_ms = 1000, .feature_level = third_feature_level};
+  write.stamp = {.now_ms = 1000, .feature_level = level_of(Feature::ordered_writes)};
   open.forward_batches(42, write);
   BOOST_TEST(!follows());
   open.frontend.request(at(50), {43}, write, open.said.output);

@@ -373,7 +373,7 @@ BOOST_AUTO_TEST_CASE(a_write_that_a_former_leader_refuses_late_keeps_its_place) 
   const RaftReplicaOptions options;
   ForwardedWrites writes{options};
   Command put{.verb = Verb::put, .key = "k"};
-  put.stamp = {.now_ms = 1000, .feature_level = third_feature_level};
+  put.stamp = {.now_ms = 1000, .feature_level = level_of(Feature::ordered_writes)};
   writes.hold({1}, put, never);
   Effects out;
   writes.forward(Instant{} + seconds{1}, {1}, Term{1}, out);

@@ -144,7 +144,7 @@ std::optional<Objection> objection_to_upgrade(const ChangeRequest& request,
                                               const ClusterView& view) {
   const FeatureLevel level = request.level != 0 ? request.level : supported_level(view).by_all;
   const bool brings_limits =
-      view.feature_level < fifth_feature_level && level >= fifth_feature_level;
+      !has(view.feature_level, Feature::default_memory_limit) && has(level, Feature::default_memory_limit);
   for (const MemberView& member : view.members) {
     if ((request.level == 0 || brings_limits) && member.is_member && level_max_of(member) == 0) {
       return temporary_objection(member.why_missing() +

@@ -134,8 +134,8 @@ Basis ViewedItems::begin_run() {
   // An unsettled expiry makes a run write, and then others can overtake it. At the store's own time
   // there is none. That time will do if it is no earlier than the last run's.
   const StoreView::Facts& facts = view_->facts();
-  // Level 1 has rules that bind only the store, such as that a list erases all expired items.
-  level_ = std::max(facts.basis.feature_level, first_feature_level + 1);
+  // Earlier rules bind only the store, such as that a list erases all expired items.
+  level_ = std::max(facts.basis.feature_level, level_of(Feature::lists_by_database));
   const bool takes_settled =
       sees_ == Sees::values && may_have_met_expired_ && facts.settled_ms >= now_ms_;
   now_ms_ = takes_settled ? facts.settled_ms : facts.basis.now_ms;

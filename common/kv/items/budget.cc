@@ -41,7 +41,7 @@ bool Budget::refuse_work() {
   if (work_max_ < total_work_max()) {
     return refuse(why_too_much_at_a_front_door);
   }
-  if (level_ >= third_feature_level) {
+  if (has(level_, Feature::larger_budget)) {
     return refuse(why_too_much_at_level_3);
   }
   return refuse(counts_all_work() ? why_too_much_at_level_2 : why_too_much_at_level_1);

@@ -106,14 +106,14 @@ class Budget {
   std::uint64_t nested_work() const { return nested_work_; }
   void count_nested(const Budget& nested) { nested_work_ += nested.work_; }
   FeatureLevel feature_level() const { return level_; }
-  /// From level 2 on. Only then may a command choose a cheaper way that spends other units.
-  bool counts_all_work() const { return level_ > first_feature_level; }
+  /// Only then may a command choose a cheaper way that spends other units.
+  bool counts_all_work() const { return has(level_, Feature::all_work_counted); }
 
  private:
   static constexpr std::size_t measure_step_bytes = 512 * 1024;
 
   std::uint64_t total_work_max() const {
-    return level_ >= third_feature_level ? level_3_work_max : work_max;
+    return has(level_, Feature::larger_budget) ? level_3_work_max : work_max;
   }
   bool refuse_work();
   bool refuse_pattern();

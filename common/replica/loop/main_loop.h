@@ -138,10 +138,10 @@ class MainLoop {
   }
   /// True if the InputQueue should combine commands into groups.
   bool takes_groups() const {
-    return replica_.takes_groups() && feature_level() > first_feature_level;
+    return replica_.takes_groups() && has(feature_level(), Feature::groups);
   }
   Service::Order order() const {
-    const bool orders = replica_.orders_writes() && feature_level() >= third_feature_level;
+    const bool orders = replica_.orders_writes() && has(feature_level(), Feature::ordered_writes);
     return orders ? Service::Order::of_writes : Service::Order::none;
   }
 

@@ -86,7 +86,7 @@ void MainLoop::watch_syncs() {
     slow_disks_.look(now_, durable + journal_.segment_syncs(),
                      !effects_.records.empty() || durable < journal_.next_record());
     const auto own = slow_disks_.take_news_for_peers();
-    if (own && feature_level() >= third_feature_level) {
+    if (own && has(feature_level(), Feature::slow_disk_reports)) {
       send_to_peers(wire::encode_link_signal(wire::LinkSignal::slow_disks(*own)));
     }
     if (const auto delay = input_paused() ? std::nullopt : slow_disks_.take_news_for_replica()) {

@@ -13,7 +13,7 @@ namespace kv::host {
 constexpr bool without_sync = false;
 
 void SubscriberExchange::meet(const MemberList& members) {
-  may_send_ = members.feature_level > first_feature_level;
+  may_send_ = has(members.feature_level, Feature::subscriber_counts);
   std::map<NodeId, Peer> earlier = std::exchange(peers_, {});
   for (const Member& member : members.members) {
     if (auto known = earlier.extract(member.node)) {

@@ -170,7 +170,7 @@ std::uint64_t ClusterClock::ahead_ms(Instant now) const {
 }
 
 Stamp ClusterClock::stamp(Instant now, FeatureLevel level) const {
-  const StoreTime time = level >= fifth_feature_level
+  const StoreTime time = has(level, Feature::kept_time)
                              ? this->time(now).value_or(0)
                              : StoreTime{utc(now).value_or(Duration{}), Duration{}};
   Stamp stamp{.now_ms = std::max(time.now_ms(), Stamp::time_unknown),

@@ -62,7 +62,7 @@ class ClusterClock {
   /// Sets the time of the latest change in this replica's store, and the cluster's level.
   void set_store_time(std::uint64_t ms, FeatureLevel level) {
     store_time_ = std::chrono::milliseconds{ms};
-    may_keep_time_ = level >= fifth_feature_level;
+    may_keep_time_ = has(level, Feature::kept_time);
   }
 
   /// Returns the cluster's time of day, or nothing if too few members have reported recently.

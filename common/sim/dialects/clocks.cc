@@ -106,10 +106,10 @@ Stamp Clocks::stamp(NodeId id, FeatureLevel level, std::optional<std::uint64_t> 
   }
   Node& node = nodes_.at(id);
   ClusterClock& clock = node.clock.value();
-  // Below level 5, the store's time stands still after such a jump.
-  node.is_at_newest_level = level >= fifth_feature_level;
-  const auto is_newest = [](const auto& each) { return each.second.is_at_newest_level; };
-  if (now >= jump_planned_at_ && std::ranges::all_of(nodes_, is_newest)) {
+  // Without this feature, the store's time stands still after such a jump.
+  node.keeps_time = has(level, Feature::kept_time);
+  const auto keeps_time = [](const auto& each) { return each.second.keeps_time; };
+  if (now >= jump_planned_at_ && std::ranges::all_of(nodes_, keeps_time)) {
     jump_planned_at_ = never;
     jumps_at_ = now;
   }

@@ -52,7 +52,7 @@ class Clocks {
     Instant reports_at{};
     std::optional<ClusterClock> clock;  // nothing while the node is down
     ClockReport sent;
-    bool is_at_newest_level = false;
+    bool keeps_time = false;
   };
 
   void add(NodeId id);

@@ -27,7 +27,7 @@ class LinePipelines::Client final : public dialects::LineOwner {
         pause_max_(pause_max),
         name_("line" + std::to_string(home.clients_.size())),
         orders_all_keys_(is_connected() && process_.host->takes_groups() &&
-                         process_.host->feature_level() >= third_feature_level) {}
+                         has(process_.host->feature_level(), Feature::ordered_writes)) {}
 
   /// Sends a request, and plans the next one without waiting for the answer.
   void send(int requests_left) {

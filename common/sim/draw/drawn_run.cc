@@ -15,8 +15,8 @@ namespace {
 
 /// The features that change a run's kind of load. A seed chooses among them only if the command
 /// line names no feature.
-constexpr Features workloads{Feature::commands, Feature::operated, Feature::restores,
-                             Feature::volumes, Feature::ailing};
+constexpr RunFeatures workloads{RunFeature::commands, RunFeature::operated, RunFeature::restores,
+                             RunFeature::volumes, RunFeature::ailing};
 constexpr double workload_chance = 0.2;
 constexpr double defaults_chance = 0.7;
 constexpr double full_load_chance = 0.1;
@@ -27,23 +27,23 @@ constexpr double faults_chance = 0.85;
 constexpr double disk_faults_after_restore_chance = 0.2;
 constexpr double threads_without_defaults_chance = 0.2;
 
-Features draw_features(const DrawOptions& options, std::uint64_t seed) {
+RunFeatures draw_features(const DrawOptions& options, std::uint64_t seed) {
   Random random{wire::checksum("features", seed)};
-  Features drawn = options.named;
-  for (const Feature each : all_features) {
+  RunFeatures drawn = options.named;
+  for (const RunFeature each : all_features) {
     if (options.named.empty() && workloads.has(each)) {
       drawn.set(each, random.chance(workload_chance));
     }
   }
   drawn = drawn & possible_features(options);
-  const bool only_restores = (drawn & workloads) == Features{Feature::restores};
-  drawn.set(Feature::disk_faults,
+  const bool only_restores = (drawn & workloads) == RunFeatures{RunFeature::restores};
+  drawn.set(RunFeature::disk_faults,
             random.chance(only_restores ? disk_faults_after_restore_chance : faults_chance));
-  drawn.set(Feature::network_faults, random.chance(faults_chance));
-  drawn.set(Feature::defaults, random.chance(defaults_chance));
+  drawn.set(RunFeature::network_faults, random.chance(faults_chance));
+  drawn.set(RunFeature::defaults, random.chance(defaults_chance));
   if (options.has_role_threads &&
-      (drawn.has(Feature::defaults) || random.chance(threads_without_defaults_chance))) {
-    drawn.set(Feature::apart, true);
+      (drawn.has(RunFeature::defaults) || random.chance(threads_without_defaults_chance))) {
+    drawn.set(RunFeature::apart, true);
   }
   return drawn;
 }
@@ -59,28 +59,28 @@ NetworkConfig without_faults(const NetworkConfig& network) {
 /// Whether a normal scenario follows the restore from a backup. The restore itself has little load
 /// and allows no disk faults. So a run can test its other features only in a scenario after the
 /// restore.
-bool continues_after_restore(Features features) {
-  return features.has(Feature::restores) &&
-         features.has_any({Feature::commands, Feature::operated, Feature::volumes, Feature::ailing,
-                           Feature::disk_faults});
+bool continues_after_restore(RunFeatures features) {
+  return features.has(RunFeature::restores) &&
+         features.has_any({RunFeature::commands, RunFeature::operated, RunFeature::volumes, RunFeature::ailing,
+                           RunFeature::disk_faults});
 }
 
-ProtocolTraits traits_of_run(const DrawOptions& options, Features features) {
+ProtocolTraits traits_of_run(const DrawOptions& options, RunFeatures features) {
   const ProtocolTraits usual = options.traits(features);
   return continues_after_restore(features) ? traits_after_restore(usual)
-         : features.has(Feature::restores) ? traits_of_restores(usual)
+         : features.has(RunFeature::restores) ? traits_of_restores(usual)
                                            : usual;
 }
 
 /// Makes a run cheaper: shortens long values, and limits the number of operations after the last
 /// fault. Long values and those operations take most of a run's time, and find few bugs.
-void lighten(Scenario& scenario, Features features) {
+void lighten(Scenario& scenario, RunFeatures features) {
   constexpr std::uint32_t after_max = 15;
   constexpr std::uint32_t long_value_bytes = 16 * 1024;
   constexpr std::uint32_t shorter_by = 8;
   Load& load = scenario.load;
   load.after = load.after == 0 ? after_max : std::min(load.after, after_max);
-  if (!features.has_any({Feature::defaults, Feature::volumes})) {
+  if (!features.has_any({RunFeature::defaults, RunFeature::volumes})) {
     return;
   }
   // Shorter values still reach the size limits, because these runs scale the limits down too.
@@ -90,13 +90,13 @@ void lighten(Scenario& scenario, Features features) {
   }
 }
 
-Scenario draw_load_and_faults(const ProtocolTraits& traits, Features features, std::uint64_t seed) {
+Scenario draw_load_and_faults(const ProtocolTraits& traits, RunFeatures features, std::uint64_t seed) {
   Scenario scenario = draw_scenario(traits, seed);
-  if (!features.has(Feature::network_faults)) {
+  if (!features.has(RunFeature::network_faults)) {
     std::erase_if(scenario.faults, strikes_network);
     scenario.weather = without_faults(scenario.weather);
   }
-  if (!features.has(Feature::disk_faults)) {
+  if (!features.has(RunFeature::disk_faults)) {
     std::erase_if(scenario.faults, strikes_disk);
   }
   if (!Random{wire::checksum("full load", seed)}.chance(full_load_chance)) {
@@ -114,49 +114,49 @@ void keep_messages_in_order(NetworkConfig& network, std::uint64_t seed) {
   network.delay = {delay, delay};
 }
 
-VolumeLoad volume_load_of(Features features) {
-  return features.has(Feature::ailing)                          ? VolumeLoad::kept
-         : (features & workloads) == Features{Feature::volumes} ? VolumeLoad::alone
+VolumeLoad volume_load_of(RunFeatures features) {
+  return features.has(RunFeature::ailing)                          ? VolumeLoad::kept
+         : (features & workloads) == RunFeatures{RunFeature::volumes} ? VolumeLoad::alone
                                                                 : VolumeLoad::shared;
 }
 
 }  // namespace
 
-Features possible_features(const DrawOptions& options) {
-  Features possible{Feature::defaults, Feature::network_faults, Feature::disk_faults};
-  possible.set(Feature::apart, options.has_role_threads);
+RunFeatures possible_features(const DrawOptions& options) {
+  RunFeatures possible{RunFeature::defaults, RunFeature::network_faults, RunFeature::disk_faults};
+  possible.set(RunFeature::apart, options.has_role_threads);
   if (!options.named.empty()) {
     return possible | options.named;
   }
   possible = possible | workloads;
-  possible.set(Feature::operated, !options.has_fixed_members);
-  possible.set(Feature::restores, !options.has_fixed_members);
+  possible.set(RunFeature::operated, !options.has_fixed_members);
+  possible.set(RunFeature::restores, !options.has_fixed_members);
   return possible;
 }
 
 DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
-  Features features = draw_features(options, seed);
+  RunFeatures features = draw_features(options, seed);
   const ProtocolTraits traits = traits_of_run(options, features);
   Scenario scenario = draw_load_and_faults(traits, features, seed);
-  if ((features & workloads) == Features{Feature::ailing} && features.has(Feature::defaults)) {
+  if ((features & workloads) == RunFeatures{RunFeature::ailing} && features.has(RunFeature::defaults)) {
     if (std::optional<Scenario> overload = draw_overload(scenario, traits, seed)) {
-      features.set(Feature::network_faults, false);
-      features.set(Feature::disk_faults, true);
+      features.set(RunFeature::network_faults, false);
+      features.set(RunFeature::disk_faults, true);
       return {features, std::move(*overload)};
     }
   }
-  if (features.has(Feature::ailing)) {
+  if (features.has(RunFeature::ailing)) {
     scenario = with_an_ailment(scenario, traits, seed);
   }
-  if (features.has(Feature::volumes)) {
+  if (features.has(RunFeature::volumes)) {
     scenario = on_volumes(std::move(scenario), traits, seed, volume_load_of(features));
-  } else if (features.has(Feature::defaults)) {
+  } else if (features.has(RunFeature::defaults)) {
     scenario = with_snapshot_rule(std::move(scenario));
   }
-  if (features.has(Feature::defaults)) {
+  if (features.has(RunFeature::defaults)) {
     scenario = with_audit(std::move(scenario));
   }
-  if (features.has(Feature::commands)) {
+  if (features.has(RunFeature::commands)) {
     scenario = beside_guests(std::move(scenario), traits);
   }
   if (scenario.expect.successes_after) {
@@ -165,9 +165,9 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   scenario.follows_restore = continues_after_restore(features);
 
   // The summary counts a run under a kind of fault only if its scenario really has such a fault.
-  features.set(Feature::network_faults, std::ranges::any_of(scenario.faults, strikes_network) ||
+  features.set(RunFeature::network_faults, std::ranges::any_of(scenario.faults, strikes_network) ||
                                             scenario.weather != without_faults(scenario.weather));
-  features.set(Feature::disk_faults, std::ranges::any_of(scenario.faults, strikes_disk));
+  features.set(RunFeature::disk_faults, std::ranges::any_of(scenario.faults, strikes_disk));
   return {features, std::move(scenario)};
 }
 

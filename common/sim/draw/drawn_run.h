@@ -13,23 +13,23 @@ namespace kv::sim {
 
 struct DrawOptions {
   /// Returns the faults that the protocol survives in a run with these features.
-  std::function<ProtocolTraits(Features)> traits;
+  std::function<ProtocolTraits(RunFeatures)> traits;
   bool has_fixed_members = false;  // rules out the features `operated` and `restores`
   /// True if a server of this protocol runs its roles on separate threads by default. A run with
-  /// Feature::defaults then gets Feature::apart too.
+  /// RunFeature::defaults then gets RunFeature::apart too.
   bool has_role_threads = false;
   /// The features that the command line names. If there are any, each run has all of them, and its
-  /// seed may add only Feature::defaults and the kinds of faults.
-  Features named{};
+  /// seed may add only RunFeature::defaults and the kinds of faults.
+  RunFeatures named{};
 };
 
 struct DrawnRun {
-  Features features;
+  RunFeatures features;
   Scenario scenario;
 };
 
 /// Returns all features that draw_run() can draw. Each pair of them occurs in some run.
-Features possible_features(const DrawOptions& options);
+RunFeatures possible_features(const DrawOptions& options);
 
 DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed);
 

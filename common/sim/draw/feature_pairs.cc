@@ -4,9 +4,9 @@
 
 namespace kv::sim {
 
-FeaturePairs::FeaturePairs(Features possible) {
-  for (const Feature one : all_features) {
-    for (const Feature other : all_features) {
+FeaturePairs::FeaturePairs(RunFeatures possible) {
+  for (const RunFeature one : all_features) {
+    for (const RunFeature other : all_features) {
       if (one <= other && possible.has(one) && possible.has(other)) {
         runs_[{one, other}] = 0;
       }
@@ -14,7 +14,7 @@ FeaturePairs::FeaturePairs(Features possible) {
   }
 }
 
-void FeaturePairs::add(Features of_run) {
+void FeaturePairs::add(RunFeatures of_run) {
   for (auto& [pair, runs] : runs_) {
     runs += of_run.has(pair.first) && of_run.has(pair.second) ? 1 : 0;
   }

@@ -12,9 +12,9 @@ namespace kv::sim {
 
 class FeaturePairs {
  public:
-  explicit FeaturePairs(Features possible);
+  explicit FeaturePairs(RunFeatures possible);
 
-  void add(Features of_run);
+  void add(RunFeatures of_run);
 
   /// Returns one line with the count of each possible feature, or nothing if no feature is
   /// possible.
@@ -25,7 +25,7 @@ class FeaturePairs {
  private:
   /// The number of runs with each pair. The pair of a feature with itself counts that feature's
   /// runs.
-  std::map<std::pair<Feature, Feature>, std::uint64_t> runs_;
+  std::map<std::pair<RunFeature, RunFeature>, std::uint64_t> runs_;
 };
 
 }  // namespace kv::sim

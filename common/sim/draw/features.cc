@@ -2,16 +2,16 @@
 
 namespace kv::sim {
 
-std::string_view name_of(Feature feature) {
+std::string_view name_of(RunFeature feature) {
   static constexpr std::array<std::string_view, all_features.size()> names{
       "commands", "operated", "restores",       "volumes",    "ailing",
       "apart",    "defaults", "network_faults", "disk_faults"};
   return names.at(static_cast<std::size_t>(feature));
 }
 
-std::string names_of(Features features, std::string_view prefix) {
+std::string names_of(RunFeatures features, std::string_view prefix) {
   std::string names;
-  for (const Feature each : all_features) {
+  for (const RunFeature each : all_features) {
     if (features.has(each)) {
       names.append(" ").append(prefix).append(name_of(each));
     }
@@ -19,7 +19,7 @@ std::string names_of(Features features, std::string_view prefix) {
   return names;
 }
 
-std::string flags_of(Features features) {
+std::string flags_of(RunFeatures features) {
   return names_of(features, "--");
 }
 

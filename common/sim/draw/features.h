@@ -9,7 +9,7 @@
 
 namespace kv::sim {
 
-enum class Feature : std::uint8_t {
+enum class RunFeature : std::uint8_t {
   commands,  // clients with Redis's commands and pipelines
   operated,  // an operator changes the members
   restores,  // an operator restores the cluster from a backup
@@ -22,52 +22,52 @@ enum class Feature : std::uint8_t {
 };
 
 inline constexpr std::array all_features{
-    Feature::commands, Feature::operated,       Feature::restores,
-    Feature::volumes,  Feature::ailing,         Feature::apart,
-    Feature::defaults, Feature::network_faults, Feature::disk_faults};
+    RunFeature::commands, RunFeature::operated,       RunFeature::restores,
+    RunFeature::volumes,  RunFeature::ailing,         RunFeature::apart,
+    RunFeature::defaults, RunFeature::network_faults, RunFeature::disk_faults};
 
-std::string_view name_of(Feature feature);
+std::string_view name_of(RunFeature feature);
 
-class Features {
+class RunFeatures {
  public:
-  constexpr Features() = default;
-  constexpr Features(std::initializer_list<Feature> features) {
-    for (const Feature each : features) {
+  constexpr RunFeatures() = default;
+  constexpr RunFeatures(std::initializer_list<RunFeature> features) {
+    for (const RunFeature each : features) {
       set(each, true);
     }
   }
 
-  constexpr void set(Feature feature, bool is_on) {
+  constexpr void set(RunFeature feature, bool is_on) {
     bits_ = is_on ? bits_ | bit_of(feature) : bits_ & ~bit_of(feature);
   }
-  constexpr bool has(Feature feature) const { return (bits_ & bit_of(feature)) != 0; }
-  constexpr bool has_any(Features others) const { return (bits_ & others.bits_) != 0; }
+  constexpr bool has(RunFeature feature) const { return (bits_ & bit_of(feature)) != 0; }
+  constexpr bool has_any(RunFeatures others) const { return (bits_ & others.bits_) != 0; }
   constexpr bool empty() const { return bits_ == 0; }
 
-  constexpr Features operator|(Features others) const {
+  constexpr RunFeatures operator|(RunFeatures others) const {
     others.bits_ |= bits_;
     return others;
   }
-  constexpr Features operator&(Features others) const {
+  constexpr RunFeatures operator&(RunFeatures others) const {
     others.bits_ &= bits_;
     return others;
   }
-  bool operator==(const Features&) const = default;
+  bool operator==(const RunFeatures&) const = default;
 
  private:
-  static constexpr unsigned bit_of(Feature feature) { return 1U << static_cast<unsigned>(feature); }
+  static constexpr unsigned bit_of(RunFeature feature) { return 1U << static_cast<unsigned>(feature); }
 
   unsigned bits_ = 0;
 };
 
 /// A scenario file can't express these features. To repeat a run from such a file, the command line
 /// must name them by their flags.
-inline constexpr Features features_beside_scenario{Feature::commands, Feature::operated,
-                                                   Feature::restores, Feature::apart};
+inline constexpr RunFeatures features_beside_scenario{RunFeature::commands, RunFeature::operated,
+                                                   RunFeature::restores, RunFeature::apart};
 
 /// Returns " commands apart", for example, with `prefix` before each name.
-std::string names_of(Features features, std::string_view prefix = "");
+std::string names_of(RunFeatures features, std::string_view prefix = "");
 /// Returns " --commands --apart", for example. Each of the features must have a flag.
-std::string flags_of(Features features);
+std::string flags_of(RunFeatures features);
 
 }  // namespace kv::sim

@@ -19,12 +19,12 @@ struct RunSource {
   /// exactly these. After a failure, the runner prints a command that repeats the run:
   /// RunnerOptions::program, followed by the flags of these features. So leave out a feature whose
   /// flag is already in `program`, or the command would have that flag twice.
-  Features named{};
+  RunFeatures named{};
   /// The features whose runs the summary counts. With --reach-all, each pair of these features must
   /// occur in some run.
-  Features counted{};
+  RunFeatures counted{};
   std::function<DrawnRun(std::uint64_t seed)> draw;
-  std::function<std::unique_ptr<Protocol>(Features)> make;
+  std::function<std::unique_ptr<Protocol>(RunFeatures)> make;
 };
 
 /// Works like run_simulations() of runner.h, but the source decides the features.

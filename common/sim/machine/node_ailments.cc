@@ -62,7 +62,7 @@ void Node::charge_reads() {
 /// where the replicas don't vote on which of them is damaged.
 bool Node::damage() {
   const ByteView value = ailing_value().value_or("");
-  if (value.empty() || process_->core->feature_level() < third_feature_level) {
+  if (value.empty() || !has(process_->core->feature_level(), Feature::data_audit)) {
     return false;
   }
   Command write{

@@ -16,25 +16,25 @@ namespace kv::sim {
 namespace {
 
 /// Returns traits whose branches are those of all the possible features together.
-ProtocolTraits traits_of_all_runs(const DrawOptions& draw, Features possible) {
+ProtocolTraits traits_of_all_runs(const DrawOptions& draw, RunFeatures possible) {
   ProtocolTraits traits = draw.traits(possible);
   std::vector<RareBranch>& branches = traits.branches;
   branches =
-      possible.has(Feature::operated) ? with_common_branches(branches) : std::vector<RareBranch>{};
-  branches = dialects_sim::with_resp_branches(branches, possible.has(Feature::commands));
-  if (possible.has(Feature::restores)) {
+      possible.has(RunFeature::operated) ? with_common_branches(branches) : std::vector<RareBranch>{};
+  branches = dialects_sim::with_resp_branches(branches, possible.has(RunFeature::commands));
+  if (possible.has(RunFeature::restores)) {
     const std::vector<RareBranch> more = traits_of_restores(traits).branches;
     branches.insert(branches.end(), more.begin(), more.end());
   }
   return traits;
 }
 
-std::unique_ptr<Protocol> make_protocol(const ChosenProtocol& chosen, Features features) {
+std::unique_ptr<Protocol> make_protocol(const ChosenProtocol& chosen, RunFeatures features) {
   std::unique_ptr<Protocol> protocol = chosen.make(features);
-  if (features.has(Feature::restores)) {
+  if (features.has(RunFeature::restores)) {
     dynamic_cast<OperatedProtocol&>(*protocol).operate_by_restores();
   }
-  return dialects_sim::with_resp_clients(std::move(protocol), features.has(Feature::commands));
+  return dialects_sim::with_resp_clients(std::move(protocol), features.has(RunFeature::commands));
 }
 
 }  // namespace
@@ -58,13 +58,13 @@ std::optional<int> SimulatorProgram::parse(int argc, const char* const* argv) {
   return flags_.parse(argc, argv);
 }
 
-Features SimulatorProgram::named_features() const {
-  Features named;
-  named.set(Feature::commands, commands_);
-  named.set(Feature::operated, operated_);
-  named.set(Feature::restores, options_.restores);
-  named.set(Feature::volumes, options_.volumes);
-  named.set(Feature::ailing, options_.ailing);
+RunFeatures SimulatorProgram::named_features() const {
+  RunFeatures named;
+  named.set(RunFeature::commands, commands_);
+  named.set(RunFeature::operated, operated_);
+  named.set(RunFeature::restores, options_.restores);
+  named.set(RunFeature::volumes, options_.volumes);
+  named.set(RunFeature::ailing, options_.ailing);
   return named;
 }
 
@@ -77,13 +77,13 @@ int SimulatorProgram::run(ChosenProtocol protocol) const {
                  name_.c_str(), operated_ ? "--operated" : "--restores", protocol.flags.c_str());
     return exit_wrong_use;
   }
-  const Features possible = draws ? possible_features(draw) : draw.named;
+  const RunFeatures possible = draws ? possible_features(draw) : draw.named;
   const RunSource source{
       .traits = traits_of_all_runs(draw, possible),
       .named = draw.named,
-      .counted = draws ? possible : Features{},
+      .counted = draws ? possible : RunFeatures{},
       .draw = [&draw](std::uint64_t seed) { return draw_run(draw, seed); },
-      .make = [&protocol](Features features) { return make_protocol(protocol, features); }};
+      .make = [&protocol](RunFeatures features) { return make_protocol(protocol, features); }};
   RunnerOptions options = options_;
   options.program += protocol.flags;
   return host::exit_when_printed(name_, run_simulations(source, options), exit_wrong_use);

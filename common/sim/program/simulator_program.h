@@ -19,7 +19,7 @@ struct ChosenProtocol {
   DrawOptions draw;
   /// Creates the protocol for a run, which must be an OperatedProtocol. SimulatorProgram itself
   /// adds the Redis clients and the restore from a backup.
-  std::function<std::unique_ptr<Protocol>(Features)> make;
+  std::function<std::unique_ptr<Protocol>(RunFeatures)> make;
   /// The protocol's own flags, such as " --leader none", for the printed command that repeats a
   /// failure.
   std::string flags{};
@@ -40,7 +40,7 @@ class SimulatorProgram {
   int run(ChosenProtocol protocol) const;
 
  private:
-  Features named_features() const;
+  RunFeatures named_features() const;
 
   std::string name_;
   host::Flags flags_;

@@ -32,10 +32,10 @@ struct ProgramLimits {
 /// several pages. So newer levels count little for a found entry, and limit the answers instead.
 ProgramLimits limits_of(FeatureLevel level, Verb verb) {
   constexpr std::size_t answer_bytes = 256 * 1024;
-  if (level >= fourth_feature_level) {
+  if (has(level, Feature::longer_write_programs)) {
     return {.touched_bytes = 2 * 1024 * 1024, .found_bytes_max = 64, .answer_bytes = answer_bytes};
   }
-  if (level > first_feature_level && verb == Verb::view) {
+  if (has(level, Feature::longer_read_programs) && verb == Verb::view) {
     return {.found_bytes_max = 2048, .answer_bytes = answer_bytes};
   }
   return {};
@@ -49,7 +49,7 @@ constexpr std::uint64_t ample_bytes = 4 * 1024 * 1024;
 /// stops, so it begins with level 5.
 bool may_ignore_memory_max(const Basis& basis) {
   return basis.used_bytes + ample_bytes <= basis.memory_max &&
-         basis.feature_level >= fifth_feature_level;
+         has(basis.feature_level, Feature::default_memory_limit);
 }
 
 Reply refusal_for(const Budget& budget) {
@@ -194,11 +194,11 @@ Reply run_plain(Workspace& items, const Command& command, const Executor::Shortc
 /// Returns the program, without what the command's feature level does not have.
 std::optional<Program> program_in(const Command& command) {
   std::optional<Program> program = program_of(command.value);
-  if (program && command.stamp.feature_level == first_feature_level) {
+  if (program && !has(command.stamp.feature_level, Feature::wide_reservations)) {
     program->attempt.wants_all_keys = program->attempt.wants_long_turn = false;
   }
   if (program && program->is_guarded && !program->requests.empty() &&
-      command.stamp.feature_level < third_feature_level) {
+      !has(command.stamp.feature_level, Feature::commits_with_commands)) {
     return std::nullopt;
   }
   return program;
@@ -259,7 +259,7 @@ bool run_guarded(Workspace& items, Program& program, Budget& budget, Bytes& answ
     commands::replay_writes(program, items);
   }
   items.flush(program.changes.flushed);
-  if (items.basis().feature_level > first_feature_level) {
+  if (has(items.basis().feature_level, Feature::revision_per_script)) {
     items.adopt_steps(program.changes);
   } else {
     items.adopt_events(program.changes.events);
@@ -391,7 +391,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
   work_ += budget.work() + budget.nested_work();
   // The workspace may have the earlier time of the program's run.
   const bool has_run_time =
-      program->run_ms != 0 && command.stamp.feature_level > first_feature_level;
+      program->run_ms != 0 && has(command.stamp.feature_level, Feature::commit_at_run_time);
   const std::uint64_t now_ms =
       std::max(items.basis().now_ms, has_run_time ? command.stamp.now_ms : 0);
   if (done > 0 || budget.is_refused()) {

@@ -189,10 +189,10 @@ void scan(Call& call) {
   // Each page hashes a whole subtable, of up to a thousand keys. Ten keys are not worth that.
   constexpr std::uint64_t keys_without_count = 256;
   const FeatureLevel level = call.items.basis().feature_level;
-  const bool chooses_count = !call.options.has("count") && level >= fourth_feature_level;
+  const bool chooses_count = !call.options.has("count") && has(level, Feature::longer_scan_pages);
   Scan wanted{.from = request->cursor,
               .keys_max = chooses_count ? keys_without_count : request->count,
-              .limits_values = chooses_count && level >= fifth_feature_level};
+              .limits_values = chooses_count && has(level, Feature::scan_limits_values)};
   const std::optional<ByteView> type = call.options["type"];
   for (std::size_t kind = 0; type && kind < item_kind_names.size(); ++kind) {
     if (in_small_letters(*type) == item_kind_names[kind]) {

@@ -92,8 +92,7 @@ void store(MemcacheCall& call) {
       return call.line("NOT_STORED");
     }
     if (!call.insert_data(call[1], *old, verb == "append" ? old->value.size() : 0)) {
-      const bool is_level_1 = call.items.basis().feature_level == first_feature_level;
-      return call.line(is_level_1 ? "SERVER_ERROR object too large for cache" : "NOT_STORED");
+      return call.line(has(call.items.basis().feature_level, Feature::long_append_not_stored) ? "NOT_STORED" : "SERVER_ERROR object too large for cache");
     }
     return call.line("STORED");
   }

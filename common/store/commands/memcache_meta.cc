@@ -234,9 +234,7 @@ void meta_set(MemcacheCall& call) {
     call.items.put(meta.key, item);
   }
   if (!fits) {
-    return call.items.basis().feature_level == first_feature_level
-               ? call.line("SERVER_ERROR object too large for cache")
-               : answer_without(call, meta, "NS");
+    return has(call.items.basis().feature_level, Feature::long_append_not_stored) ? answer_without(call, meta, "NS") : call.line("SERVER_ERROR object too large for cache");
   }
   answer_usual(call, meta, item);
 }

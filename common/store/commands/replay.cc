@@ -60,7 +60,7 @@ bool run_job(ByteView& recording, Workspace& items) {
     answer.clear();
     run_request(request, items, words, answer);
   }
-  return bytes.empty() && !recording.empty() && items.basis().feature_level >= fourth_feature_level;
+  return bytes.empty() && !recording.empty() && has(items.basis().feature_level, Feature::shortest_commits);
 }
 
 /// Returns the writes of all jobs, with the revisions that they had at the front door. Nothing if
@@ -123,7 +123,7 @@ void replay_writes(Program& program, Workspace& items) {
   UnexpiredItems store{items};
   const Basis basis{.now_ms = program.run_ms,
                     .feature_level = level,
-                    .ahead_ms = level >= fifth_feature_level ? program.run_ahead_ms : 0};
+                    .ahead_ms = has(level, Feature::kept_time) ? program.run_ahead_ms : 0};
   Workspace run{store, basis, Workspace::Location::door};
   Budget budget{level};
   std::optional<Changes> changes = run_jobs(program.requests, run, budget);

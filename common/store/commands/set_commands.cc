@@ -307,7 +307,7 @@ constexpr std::size_t work_of_a_merge = 8;
 /// Below level 3, the limit on work also limits the memory for the members of several sets.
 bool may_collect(std::uint64_t members, const Budget& budget) {
   constexpr std::uint64_t members_max = 2'500'000;
-  return members <= members_max || budget.feature_level() < third_feature_level;
+  return members <= members_max || !has(budget.feature_level(), Feature::larger_budget);
 }
 
 /// Whether to read all of `other` costs less than to search in it for so many members.
@@ -443,7 +443,7 @@ void answer_combined(Call& call) {
 /// Lets the members point into `copies`.
 void copy_names(Members& members, Bytes& copies, Budget& budget) {
   const std::size_t bytes = bytes_of_names(members);
-  if (budget.feature_level() >= third_feature_level && bytes > Budget::held_bytes_max) {
+  if (has(budget.feature_level(), Feature::larger_budget) && bytes > Budget::held_bytes_max) {
     budget.hold(bytes);  // refuses the request before it copies anything
   }
   if (!budget.spend(budget.counts_all_work() ? bytes / 4 + work_of_a_merge * members.size()

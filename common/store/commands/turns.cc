@@ -58,7 +58,7 @@ bool is_out_of_turn(Workspace& items, const Attempt& attempt) {
     return false;
   }
   const std::vector<Bytes> keys = items.written_keys();
-  if (items.basis().has_turn_for_all && items.basis().feature_level > first_feature_level &&
+  if (items.basis().has_turn_for_all && has(items.basis().feature_level, Feature::wide_reservations) &&
       (!keys.empty() || items.has_flushed()) && is_older_holder_of_all(items, attempt)) {
     return true;
   }
@@ -68,7 +68,7 @@ bool is_out_of_turn(Workspace& items, const Attempt& attempt) {
 }
 
 bool take_turn(Workspace& items, const Attempt& attempt, std::uint64_t now_ms) {
-  const bool renews = items.basis().feature_level > first_feature_level;
+  const bool renews = has(items.basis().feature_level, Feature::wide_reservations);
   const std::uint64_t lives_ms = attempt.wants_long_turn ? long_turn_ms : turn_ms;
   Bytes rank;
   write_varint(rank, attempt.since_ms);

@@ -106,7 +106,7 @@ constexpr const char* raise_score =
 BOOST_AUTO_TEST_CASE(commands_give_the_items_and_events_that_values_and_pages_give) {
   World replayed;
   World whole{program_bytes_max};
-  whole.store.level = third_feature_level;  // which sends values and pages whenever they fit
+  whole.store.level = level_of(Feature::commits_with_commands);  // which sends values and pages whenever they fit
   replayed.store.tick_ms = whole.store.tick_ms = 1;
   Random random{64};
   for (int i = 0; i < 400; ++i) {
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(commands_give_the_items_and_events_that_values_and_pages_gi
 BOOST_AUTO_TEST_CASE(scripts_that_share_a_commit_of_commands_keep_their_own_revisions_and_events) {
   World replayed;
   World whole{program_bytes_max};
-  whole.store.level = third_feature_level;
+  whole.store.level = level_of(Feature::commits_with_commands);
   Random random{65};
   for (int i = 0; i < 150; ++i) {
     std::vector<std::string> scripts(random.between(2, 6));
@@ -147,7 +147,7 @@ BOOST_AUTO_TEST_CASE(from_level_4_on_a_commit_holds_the_commands_if_those_are_sh
   const std::vector<std::size_t> together = world.commits_of({20, raise_score});
   BOOST_TEST(together.size() == 1U);
   BOOST_TEST(together.at(0) < 20 * 100U);
-  world.store.level = third_feature_level;
+  world.store.level = level_of(Feature::commits_with_commands);
   BOOST_TEST(world.commits_of({raise_score}).at(0) > 3000U);
 }
 

@@ -17,7 +17,7 @@ constexpr DataDigest theirs{.index = 9, .checksum = 2};
 /// Node 1 in a cluster of five voters. Each disk's ID is the number of its node.
 struct AuditedNode {
   AuditedNode() {
-    members.feature_level = members.handshake.feature_level_max = third_feature_level;
+    members.feature_level = members.handshake.feature_level_max = level_of(Feature::data_audit);
     members.handshake.state = DiskMemberState::member;
     members.handshake.list.cluster = audited_cluster;
     for (std::uint32_t node = 1; node <= 5; ++node) {

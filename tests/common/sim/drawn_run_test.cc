@@ -12,19 +12,19 @@ namespace kv {
 
 BOOST_AUTO_TEST_SUITE(sim_drawn_run)
 
-using sim::Feature;
-using sim::Features;
+using sim::RunFeature;
+using sim::RunFeatures;
 
 constexpr std::uint64_t drawn_seeds = 300;
-constexpr Features all_workloads{Feature::commands, Feature::operated, Feature::restores,
-                                 Feature::volumes, Feature::ailing};
+constexpr RunFeatures all_workloads{RunFeature::commands, RunFeature::operated, RunFeature::restores,
+                                 RunFeature::volumes, RunFeature::ailing};
 
-sim::DrawOptions naming(Features named) {
-  const auto traits = [](Features features) {
+sim::DrawOptions naming(RunFeatures named) {
+  const auto traits = [](RunFeatures features) {
     return sim::ProtocolTraits{.cluster_sizes = {1, 3, 5},
-                               .members_change = features.has(Feature::operated),
+                               .members_change = features.has(RunFeature::operated),
                                .survives_narrow_links = true,
-                               .survives_delays = !features.has(Feature::operated),
+                               .survives_delays = !features.has(RunFeature::operated),
                                .elects_leader = true};
   };
   return {.traits = traits, .has_role_threads = true, .named = named};
@@ -49,10 +49,10 @@ BOOST_AUTO_TEST_CASE(the_seeds_cover_all_feature_pairs_and_all_single_workloads)
     pairs.add(run.features);
   }
   BOOST_TEST(pairs.shortfall() == "");
-  for (const Feature each : sim::all_features) {
+  for (const RunFeature each : sim::all_features) {
     const auto has_it_alone = [each](const sim::DrawnRun& run) {
       return run.features.has(each) &&
-             (run.features & all_workloads) == (Features{each} & all_workloads);
+             (run.features & all_workloads) == (RunFeatures{each} & all_workloads);
     };
     BOOST_TEST(std::ranges::any_of(runs, has_it_alone), name_of(each));
   }
@@ -62,7 +62,7 @@ BOOST_AUTO_TEST_CASE(most_random_runs_use_the_default_settings_of_a_real_server)
   const auto has_defaults = [](const sim::DrawnRun& run) {
     return run.scenario.disk.snapshot_min > 0 &&
            run.scenario.host.compares_every == host::audit_interval &&
-           run.features.has(Feature::apart);
+           run.features.has(RunFeature::apart);
   };
   const std::vector<sim::DrawnRun> runs = runs_of(naming({}));
   BOOST_TEST(std::ranges::count_if(runs, has_defaults) > std::ssize(runs) / 2);
@@ -80,8 +80,8 @@ BOOST_AUTO_TEST_CASE(messages_keep_their_order_in_runs_that_demand_successes) {
 }
 
 BOOST_AUTO_TEST_CASE(feature_flags_give_each_run_exactly_the_named_workloads) {
-  for (const Features named :
-       {Features{Feature::apart}, Features{Feature::commands, Feature::volumes}}) {
+  for (const RunFeatures named :
+       {RunFeatures{RunFeature::apart}, RunFeatures{RunFeature::commands, RunFeature::volumes}}) {
     for (const sim::DrawnRun& run : runs_of(naming(named))) {
       BOOST_TEST(names_of(run.features & (all_workloads | named)) == names_of(named));
     }
@@ -105,7 +105,7 @@ BOOST_AUTO_TEST_CASE(runs_of_a_protocol_with_fixed_members_have_no_operator_and_
   sim::DrawOptions options = naming({});
   options.has_fixed_members = true;
   for (const sim::DrawnRun& run : runs_of(options)) {
-    BOOST_TEST(!run.features.has_any({Feature::operated, Feature::restores}));
+    BOOST_TEST(!run.features.has_any({RunFeature::operated, RunFeature::restores}));
   }
 }
 
@@ -119,9 +119,9 @@ BOOST_AUTO_TEST_CASE(a_drawn_scenario_is_the_same_after_formatting_and_parsing) 
 }
 
 BOOST_AUTO_TEST_CASE(the_summary_reports_a_feature_pair_that_no_run_has_covered) {
-  sim::FeaturePairs pairs{{Feature::commands, Feature::volumes, Feature::ailing}};
-  pairs.add({Feature::commands, Feature::volumes});
-  pairs.add({Feature::commands, Feature::ailing});
+  sim::FeaturePairs pairs{{RunFeature::commands, RunFeature::volumes, RunFeature::ailing}};
+  pairs.add({RunFeature::commands, RunFeature::volumes});
+  pairs.add({RunFeature::commands, RunFeature::ailing});
   BOOST_TEST(pairs.text() == "runs with: commands=2 volumes=1 ailing=1\n");
   BOOST_TEST(pairs.shortfall() == "never reached: volumes with ailing\n");
 }

@@ -38,7 +38,7 @@ DataAudit::DataAudit(NodeId self, Duration interval, const AuditMarks& stored)
 
 void DataAudit::meet(const MemberList& members) {
   const Handshake& own = members.handshake;
-  is_active_ = members.feature_level >= third_feature_level && !members.is_too_old() &&
+  is_active_ = has(members.feature_level, Feature::data_audit) && !members.is_too_old() &&
                own.state == DiskMemberState::member && own.list.cluster != 0;
   if (!is_active_) {
     return;

@@ -218,12 +218,12 @@ BOOST_AUTO_TEST_CASE(the_clocks_catch_up_with_a_time_that_is_ahead) {
 }
 
 BOOST_AUTO_TEST_CASE(a_time_that_stands_still_below_level_5_goes_on_from_there_after_the_upgrade) {
-  Cluster cluster = corrected_cluster(2, fourth_feature_level);
+  Cluster cluster = corrected_cluster(2, level_of(Feature::kept_time) - 1);
   cluster.run_for(1min);
   const Stamp stamp = cluster.stamp(1);
   BOOST_TEST(stamp.ahead_ms == 0U);
   BOOST_TEST(stamp.now_ms <= static_cast<std::uint64_t>((utc_at_start + cluster.now) / 1ms));
-  cluster.level = fifth_feature_level;
+  cluster.level = level_of(Feature::kept_time);
   cluster.run_for(2 * settles_in);
   BOOST_TEST(cluster.early_by / 1ms < 150);
   check_time_is_right(cluster);
