@@ -12,15 +12,15 @@ endfunction()
 # The headers that most sources include, compiled once for all folders. A source still
 # includes what it uses, because clang's tools read it without this.
 set(standard_headers <algorithm> <array> <atomic> <bit> <charconv> <chrono> <condition_variable> <cstdint>
-  <cstdio> <cstring> <deque> <filesystem> <fstream> <functional> <future> <iterator> <map> <memory> <mutex>
-  <optional> <ranges> <set> <span> <sstream> <string> <string_view> <system_error> <thread> <unordered_map> <utility>
-  <vector>)
+  <cstdio> <cstring> <deque> <expected> <filesystem> <fstream> <functional> <future> <iterator> <map> <memory>
+  <mutex> <optional> <ranges> <set> <span> <sstream> <string> <string_view> <system_error> <thread> <unordered_map>
+  <utility> <vector>)
 file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
 
 # add_precompiled_header(TARGET OPTION...): for the sources that are compiled with these options.
 function(add_precompiled_header header)
   add_library(${header} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/precompiled.cc)
-  target_precompile_headers(${header} PRIVATE ${standard_headers} <boost/system/result.hpp> <fmt/format.h>)
+  target_precompile_headers(${header} PRIVATE ${standard_headers} <fmt/format.h>)
   target_compile_options(${header} PRIVATE ${ARGN})
   target_link_libraries(${header} PRIVATE quintet_dependencies)
   set_target_properties(${header} PROPERTIES UNITY_BUILD OFF)

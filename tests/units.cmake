@@ -24,8 +24,7 @@ target_link_libraries(test_settings INTERFACE quintet_lib_core Boost::unit_test_
 
 add_library(tests_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
 target_link_libraries(tests_precompiled PRIVATE test_settings)
-target_precompile_headers(tests_precompiled PRIVATE ${standard_headers} <boost/system/result.hpp> <fmt/format.h>
-  <boost/test/unit_test.hpp>)
+target_precompile_headers(tests_precompiled PRIVATE ${standard_headers} <fmt/format.h> <boost/test/unit_test.hpp>)
 
 add_library(tests_main OBJECT main.cc)
 target_link_libraries(tests_main PUBLIC test_settings)
