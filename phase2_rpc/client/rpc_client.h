@@ -4,10 +4,10 @@
 // The client reconnects by itself, to the next server of its list, and retries a call where that is
 // safe (see retry.h). Every call ends once, at its deadline at the latest.
 //
-// There are four ways to call: call_and_wait() blocks, call() takes a callback, call_soon() returns
-// a future, and rpc_awaitable.h has co_await. The client's loop runs on its own thread. With
-// Drive::caller it runs on the thread that waits in call_and_wait(), which saves a thread switch
-// for each call. Clients that share a loop share its thread.
+// There are three ways to call: call_and_wait() blocks, call() takes a callback, and call_soon()
+// returns a future. The client's loop runs on its own thread. With Drive::caller it runs on the
+// thread that waits in call_and_wait(), which saves a thread switch for each call. Clients that
+// share a loop share its thread.
 //
 // A callback, which is a `done` or the Notice, may be empty. If it throws, the client stays usable:
 // drive() passes the exception on, and elsewhere standard error gets its text. A function that is

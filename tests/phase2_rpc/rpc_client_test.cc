@@ -8,17 +8,12 @@
 #include <optional>
 #include <thread>
 
-#include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/cancellation_signal.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/client/rpc_awaitable.h"
 #include "tests/phase2_rpc/relay.h"
 #include "tests/phase2_rpc/rpc_world.h"
 
@@ -231,25 +226,6 @@ BOOST_AUTO_TEST_CASE(cancelling_a_call_that_has_ended_does_nothing_to_those_that
   client.cancel(number);
   client.cancel(0);
   BOOST_TEST(client.call_and_wait(echo, Text{"next"}).answer.value().text == "next");
-}
-
-BOOST_AUTO_TEST_CASE(cancelling_a_coroutine_cancels_the_call_it_awaits) {
-  World world;
-  RpcClient client{world.to_server(), ignore};
-  boost::asio::io_context loop;
-  boost::asio::cancellation_signal signal;
-  std::optional<CallResult> heard;
-  auto talk = [&]() -> boost::asio::awaitable<void> {
-    Request request = RpcClient::request_of(hold, Text{}, {});
-    heard = co_await call_async(client, std::move(request), 30s);
-  };
-  boost::asio::co_spawn(loop, talk(),
-                        boost::asio::bind_cancellation_slot(signal.slot(), boost::asio::detached));
-  loop.poll();
-  world.service.wait_until_held(1);
-  signal.emit(boost::asio::cancellation_type::terminal);
-  loop.run();
-  BOOST_TEST((heard.value().code == Code::cancelled));
 }
 
 BOOST_AUTO_TEST_CASE(a_callback_that_would_wait_for_a_call_is_refused_at_once) {

@@ -1,14 +1,11 @@
 // RPC over real sockets on loopback: what only a network can do to a call.
 #include <malloc.h>
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/client/rpc_awaitable.h"
 #include "phase2_rpc/client/rpc_client.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/memory_link.h"
@@ -42,24 +39,6 @@ BOOST_AUTO_TEST_CASE(a_client_driven_by_its_caller_needs_no_thread) {
   for (int i = 0; i < 100; ++i) {
     BOOST_TEST(client.call_and_wait(echo, Text{"hello"}).answer.value().text == "hello");
   }
-}
-
-BOOST_AUTO_TEST_CASE(a_call_may_be_awaited_by_a_coroutine) {
-  World world;
-  RpcClient client{world.to_server(), ignore};
-  boost::asio::io_context loop;
-  std::vector<std::string> heard;
-  auto talk = [&]() -> boost::asio::awaitable<void> {
-    for (const std::string text : {"one", "two", "three"}) {
-      const Text ask{text};
-      Request request = RpcClient::request_of(echo, ask, {});
-      CallResult result = co_await call_async(client, std::move(request));
-      heard.push_back(RpcClient::read<Text>(result).answer.value().text);
-    }
-  };
-  boost::asio::co_spawn(loop, talk(), boost::asio::detached);
-  loop.run();
-  BOOST_TEST((heard == std::vector<std::string>{"one", "two", "three"}));
 }
 
 BOOST_AUTO_TEST_CASE(loops_that_spin_answer_end_calls_in_time_and_stop) {
