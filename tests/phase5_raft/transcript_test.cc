@@ -1,83 +1,74 @@
-// Plays tests/transcripts/raft/*.txt: commands, and what the replicas log.
-//
-// A transcript has blocks of commands, each followed by `----` and its results. With
-// TRANSCRIPTS=write the files are written anew; read the difference before you commit it.
-#include <algorithm>
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
+// The commands of tests/transcripts/raft/*.txt. They choose who wins an election and when messages
+// arrive. The results are the replicas' log lines, and the answers to requests.
+#include <memory>
 #include <sstream>
 
 #include <boost/test/unit_test.hpp>
 
 #include "tests/phase5_raft/raft_group.h"
+#include "tests/transcripts/test_player.h"
 
 namespace kv::raft {
 namespace {
 
-const char* const folder = "tests/transcripts/raft";
-
-class Player {
+class SteppedRaftGroup : public test::TranscriptCluster {
  public:
-  /// The transcript with its commands and their results now.
-  std::string play(const std::string& transcript) {
-    std::istringstream lines{transcript};
-    std::string line;
-    std::string played;
-    bool expected = false;  // these lines are the results from when it was written
-    while (std::getline(lines, line)) {
-      if (line == "----") {
-        played += "----\n" + outcome();
-        expected = true;
-      } else if (expected && line.empty()) {
-        expected = false;
-        played += "\n";
-      } else if (!expected) {
-        played += line + "\n";
-        if (!line.empty() && line.front() != '#') {
-          run(line);
-        }
-      }
+  bool is_result(const std::string&) const override { return true; }
+
+  bool obey(const std::string& line) override {
+    std::istringstream words{line};
+    std::string verb;
+    words >> verb;
+    if (verb == "nodes") {
+      words >> count_;
+      group_ = std::make_unique<RaftGroup>(count_);
+      group_->notes().clear();
+    } else if (group_ == nullptr) {
+      return false;
+    } else if (verb == "run") {
+      std::int64_t ms = 0;
+      words >> ms;
+      group_->run(std::chrono::milliseconds{ms});
+    } else if (verb == "deliver") {
+      group_->settle();
+    } else if (verb == "heal") {
+      group_->heal();
+    } else if (verb == "drop") {
+      group_->drop_mail();
+    } else if (verb == "logs") {
+      show_logs();
+    } else {
+      std::uint32_t node = 0;
+      words >> node;
+      return obey_on(verb, node, words);
     }
-    return played;
+    return true;
+  }
+
+  std::string take_results() override {
+    std::string text;
+    for (const NotedLine& line : group_->notes()) {
+      text += "node=" + std::to_string(line.node.value) + " " + line.fields + "\n";
+    }
+    group_->notes().clear();
+    std::erase_if(open_, [&](const Open& each) {
+      const Reply* reply = group_->answer(each.request);
+      if (reply == nullptr) {
+        return false;
+      }
+      text += each.what + " -> " + std::string{name_of(reply->status)} +
+              (reply->value.empty() ? "" : " " + reply->value) +
+              (reply->why.empty() ? "" : ": " + reply->why) + "\n";
+      return true;
+    });
+    for (const Open& each : open_) {
+      text += each.what + " -> waits\n";
+    }
+    return text + std::exchange(shown_, {});
   }
 
  private:
-  void run(const std::string& line) {
-    std::istringstream words{line};
-    std::string verb;
-    std::uint32_t node = 0;
-    words >> verb;
-    if (verb == "nodes") {
-      words >> node;
-      group_ = std::make_unique<RaftGroup>(node);
-      count_ = node;
-      group_->notes().clear();
-      return;
-    }
-    BOOST_REQUIRE(group_ != nullptr);
-    if (verb == "run") {
-      std::int64_t ms = 0;
-      words >> ms;
-      return group_->run(std::chrono::milliseconds{ms});
-    }
-    if (verb == "deliver") {
-      return group_->settle();
-    }
-    if (verb == "heal") {
-      return group_->heal();
-    }
-    if (verb == "drop") {
-      return group_->drop_mail();
-    }
-    if (verb == "logs") {
-      return show_logs();
-    }
-    words >> node;
-    run_on(verb, node, words);
-  }
-
-  void run_on(const std::string& verb, std::uint32_t node, std::istringstream& words) {
+  bool obey_on(const std::string& verb, std::uint32_t node, std::istringstream& words) {
     std::string key;
     std::string value;
     if (verb == "timeout") {
@@ -118,8 +109,9 @@ class Player {
         BOOST_TEST(replica.raft_store()->raft().transfer(now, {to}, out).has_value());
       });
     } else {
-      BOOST_ERROR("no such command: " << verb);
+      return false;
     }
+    return true;
   }
 
   /// change NODE VOTER… [learners NODE…]
@@ -149,28 +141,6 @@ class Player {
     }
   }
 
-  std::string outcome() {
-    std::string text;
-    for (const NotedLine& line : group_->notes()) {
-      text += "node=" + std::to_string(line.node.value) + " " + line.fields + "\n";
-    }
-    group_->notes().clear();
-    std::erase_if(open_, [&](const Open& each) {
-      const Reply* reply = group_->answer(each.request);
-      if (reply == nullptr) {
-        return false;
-      }
-      text += each.what + " -> " + std::string{name_of(reply->status)} +
-              (reply->value.empty() ? "" : " " + reply->value) +
-              (reply->why.empty() ? "" : ": " + reply->why) + "\n";
-      return true;
-    });
-    for (const Open& each : open_) {
-      text += each.what + " -> waits\n";
-    }
-    return text + std::exchange(shown_, {});
-  }
-
   std::unique_ptr<RaftGroup> group_;
   std::uint32_t count_ = 0;
   struct Open {
@@ -182,36 +152,13 @@ class Player {
   std::string shown_;
 };
 
-std::string read(const std::filesystem::path& path) {
-  std::ifstream file{path};
-  std::stringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
-
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(phase5_transcripts)
 
 BOOST_AUTO_TEST_CASE(every_transcript_is_what_happens) {
-  const char* mode = std::getenv("TRANSCRIPTS");
-  std::size_t played = 0;
-  for (const auto& each : std::filesystem::directory_iterator{folder}) {
-    if (each.path().extension() != ".txt") {
-      continue;
-    }
-    ++played;
-    const std::string written = read(each.path());
-    const std::string now = Player{}.play(written);
-    if (mode != nullptr && std::string{mode} == "write") {
-      std::ofstream{each.path()} << now;
-    } else {
-      BOOST_TEST_CONTEXT(each.path().string()) {
-        BOOST_TEST(now == written);
-      }
-    }
-  }
-  BOOST_TEST(played >= 6U);
+  test::play_transcripts("tests/transcripts/raft",
+                         [] { return std::make_unique<SteppedRaftGroup>(); });
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -68,7 +68,7 @@ class NarratedCluster : public ReplicaCluster {
     return false;
   }
 
-  std::vector<std::string> take_lines() { return std::exchange(lines_, {}); }
+  std::string take_lines() { return std::exchange(lines_, {}); }
 
  private:
   void say_delivery(const Mail& mail) {
@@ -106,12 +106,12 @@ class NarratedCluster : public ReplicaCluster {
     char time[32];
     std::snprintf(time, sizeof time, "%.3f ",
                   static_cast<double>(now().time_since_epoch().count()) / 1e6);
-    lines_.push_back(time + who + (who.empty() ? "" : " ") + what);
+    lines_ += time + who + (who.empty() ? "" : " ") + what + "\n";
   }
 
   const Cast& cast_;
   std::vector<Origin> origins_;  // of the requests, in their order
-  std::vector<std::string> lines_;
+  std::string lines_;
 };
 
 std::vector<std::string> words_of(const std::string& line) {
@@ -155,39 +155,15 @@ std::optional<Command> command_of(std::vector<std::string> words) {
   return command;
 }
 
-class Player {
+class CastCluster : public TranscriptCluster {
  public:
-  explicit Player(const Cast& cast) : cast_(cast) {}
+  explicit CastCluster(const Cast& cast) : cast_(cast) {}
 
-  /// The file with the real results.
-  std::string play(const std::string& file) {
-    std::ifstream stream{file};
-    std::string played;
-    bool expects = false;
-    for (std::string line; std::getline(stream, line);) {
-      const bool is_result = expects && !line.empty() && std::isdigit(line.front()) != 0;
-      if (is_result) {
-        continue;
-      }
-      expects = line == "----";
-      played += line + "\n";
-      if (expects) {
-        for (const std::string& result : take_lines()) {
-          played += result + "\n";
-        }
-      } else if (!line.empty() && line.front() != '#' && !obey(words_of(line))) {
-        played += "0.000 this is no command that can be carried out\n";
-      }
-    }
-    return played;
-  }
+  std::string take_results() override { return cluster_ ? cluster_->take_lines() : ""; }
+  bool is_result(const std::string& line) const override { return std::isdigit(line.front()) != 0; }
 
- private:
-  std::vector<std::string> take_lines() {
-    return cluster_ ? cluster_->take_lines() : std::vector<std::string>{};
-  }
-
-  bool obey(const std::vector<std::string>& words) {
+  bool obey(const std::string& line) override {
+    const std::vector<std::string> words = words_of(line);
     if (words.size() > 1 && words[0] == "nodes") {
       return begin(words);
     }
@@ -210,6 +186,7 @@ class Player {
     return obey_fault(words);
   }
 
+ private:
   bool obey_fault(const std::vector<std::string>& words) {
     const std::string& verb = words[0];
     const auto first = words.size() > 1 ? node_of(words[1]) : std::nullopt;
@@ -265,6 +242,26 @@ class Player {
   std::unique_ptr<NarratedCluster> cluster_;
 };
 
+/// The transcript with the real results.
+std::string play(const std::string& transcript, TranscriptCluster& cluster) {
+  std::istringstream stream{transcript};
+  std::string played;
+  bool expects = false;
+  for (std::string line; std::getline(stream, line);) {
+    if (expects && !line.empty() && cluster.is_result(line)) {
+      continue;
+    }
+    expects = line == "----";
+    played += line + "\n";
+    if (expects) {
+      played += cluster.take_results();
+    } else if (!line.empty() && line.front() != '#' && !cluster.obey(line)) {
+      played += "0.000 this is no command that can be carried out\n";
+    }
+  }
+  return played;
+}
+
 std::string text_of_file(const std::string& file) {
   std::ifstream stream{file};
   std::stringstream text;
@@ -291,6 +288,11 @@ std::string difference(const std::string& expected, const std::string& played) {
 }  // namespace
 
 void play_transcripts(const std::string& folder, const Cast& cast) {
+  play_transcripts(folder, [&cast] { return std::make_unique<CastCluster>(cast); });
+}
+
+void play_transcripts(const std::string& folder,
+                      const std::function<std::unique_ptr<TranscriptCluster>()>& make_cluster) {
   const bool write = std::getenv("QUINTET_WRITE_TRANSCRIPTS") != nullptr;
   int played = 0;
   for (const auto& entry : std::filesystem::directory_iterator{folder}) {
@@ -300,7 +302,7 @@ void play_transcripts(const std::string& folder, const Cast& cast) {
     }
     ++played;
     const std::string expected = text_of_file(file);
-    const std::string came = Player{cast}.play(file);
+    const std::string came = play(expected, *make_cluster());
     if (write) {
       std::ofstream{file} << came;
     } else if (came != expected) {

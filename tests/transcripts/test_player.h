@@ -19,7 +19,8 @@
 // Lines start with the time in seconds: `0.002 node=2 …` is a log line, an answer (event=answer) or
 // a message that arrives (`0.003 1>2 …`), if the protocol describes messages.
 //
-// A protocol's test provides a Cast: see tests/phase3_2pc/transcripts_test.cc.
+// A protocol's test provides a Cast: see tests/phase3_2pc/transcripts_test.cc. A test that needs
+// other commands provides a TranscriptCluster: see tests/phase5_raft/transcript_test.cc.
 #pragma once
 
 #include <functional>
@@ -45,7 +46,22 @@ struct Cast {
   std::function<std::string(ByteView message)> describe;
 };
 
-/// Plays every *.txt of the folder. A difference is a BOOST_ERROR that shows it.
+/// Carries out the commands of one transcript.
+class TranscriptCluster {
+ public:
+  virtual ~TranscriptCluster() = default;
+  /// False if the line is no command that can be carried out.
+  virtual bool obey(const std::string& line) = 0;
+  /// The lines that say what has happened since the last call.
+  virtual std::string take_results() = 0;
+  /// Whether this line after `----` is a result. An empty line always ends the results.
+  virtual bool is_result(const std::string& line) const = 0;
+};
+
+/// Plays every *.txt of the folder, each on a new cluster. A difference is a BOOST_ERROR.
+void play_transcripts(const std::string& folder,
+                      const std::function<std::unique_ptr<TranscriptCluster>()>& make_cluster);
+/// The same, with the commands that are listed above.
 void play_transcripts(const std::string& folder, const Cast& cast);
 
 }  // namespace kv::test
