@@ -1,8 +1,9 @@
 # The entry to the build: `make help` lists the targets. CMake builds (CMakeLists.txt), CTest tests.
 
+# A mode is a preset of CMakePresets.json.
 MODE ?= release
 BUILD := $(if $(filter release,$(MODE)),build,build/$(MODE))
-ifeq ($(filter $(MODE),release debug asan tsan fuzz),)
+ifeq ($(filter $(MODE),release debug asan tsan),)
 $(error MODE=$(MODE) is unknown: take release, debug, asan or tsan)
 endif
 
@@ -55,18 +56,18 @@ $(PHASE_FOLDERS): $(BUILD)/build.ninja
 # `make CXX=clang++-22` only has an effect in a new build folder. CMake finds ccache by itself.
 chosen_compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
 # Only clang has a fuzzer, and it compiles faster with AddressSanitizer. So one build serves both.
-wants_clang = $(and $(filter asan fuzz,$(MODE)),$(filter default,$(origin CXX)))
+wants_clang = $(and $(filter asan,$(MODE)),$(filter default,$(origin CXX)))
 clang = $$(echo 'int main() {}' | clang++-22 -xc++ -fsanitize=address - -o /dev/null 2>/dev/null && echo -DCMAKE_CXX_COMPILER=clang++-22)
 compiler = $(if $(wants_clang),$(clang),$(chosen_compiler))
 $(BUILD)/build.ninja: $(if $(shell cmake/configure.sh --moved $(BUILD)),FORCE)
 	@[ -f $@ ] || tools/setup.sh build $(if $(wants_clang),fuzz)
-	@cmake/configure.sh $(BUILD) -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
+	@cmake/configure.sh $(BUILD) --preset $(MODE) $(compiler)
 
 # For clang's tools: each source compiled alone, without flags that only GCC understands. It takes
 # the compiler and the libraries of build/.
 compile_commands.json: build/build.ninja
 	@sed -nE 's/^CMAKE_(PREFIX_PATH|CXX_COMPILER):/-D&/p' build/CMakeCache.txt | xargs -d '\n' \
-	  cmake/configure.sh build/database -DCMAKE_BUILD_TYPE=debug -DCMAKE_UNITY_BUILD=OFF \
+	  cmake/configure.sh build/database --preset debug -DCMAKE_UNITY_BUILD=OFF \
 	  -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
 	@cp build/database/$@ $@
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Configures a build folder of the clone in the current folder: configure.sh BUILD [OPTION OF CMAKE…]
+# Configures a build folder of the clone in the current folder: configure.sh BUILD --preset MODE [OPTION OF CMAKE…]
 # `configure.sh --moved BUILD` prints the clone's old path if it was renamed or copied since, and nothing otherwise.
 # CMake writes absolute paths, so such a folder is configured anew. It keeps the options that a user can have chosen.
 set -eu
@@ -34,4 +34,4 @@ END
 elif [ ! -f "$build/build.ninja" ] && [ -f "$build/CMakeCache.txt" ] && [ -n "${CONDA_PREFIX:-}" ]; then
   set -- --fresh "$@"  # a failed attempt has remembered the system's compiler and libraries
 fi
-exec cmake -S "$root" -B "$root/$build" -G Ninja "$@"
+exec cmake -S "$root" -B "$root/$build" "$@"

@@ -1,4 +1,4 @@
-# The build types release, debug, asan and tsan; warnings; the linker; ccache.
+# The build types of CMakePresets.json; warnings; the linker; ccache.
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -10,10 +10,6 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE release CACHE STRING "release, debug, asan or tsan" FORCE)
 endif()
 string(TOLOWER ${CMAKE_BUILD_TYPE} mode)
-if(mode STREQUAL fuzz)  # another name
-  set(mode asan)
-  set(CMAKE_BUILD_TYPE asan)
-endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
 # For a debugger, for example with `quintet replay`: nothing is optimized away.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
