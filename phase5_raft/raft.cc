@@ -1,8 +1,8 @@
 // Raft 5.1: terms, and the three roles of figure 4.
 //
 // The files in this folder follow Ongaro and Ousterhout's paper, and "Raft 5.1" cites its sections.
-// On a first reading, skip each call named admit_…() or note_…(). An admit_…() runs no rule: it
-// lets a message pass, drops it, or holds it back. A note_…() only writes a log event.
+// On a first reading, skip each call named admit_…() or log_…(). An admit_…() runs no rule: it
+// lets a message pass, drops it, or holds it back. A log_…() only writes a log event.
 //
 // The code has shorter names for some things in the paper:
 //
