@@ -3,7 +3,8 @@
 // A client that sends a whole pipeline before it reads frees nothing until all of it has arrived.
 // If many such clients each got a part of the budget, none could finish. So the last 64 MiB are a
 // reserve for one connection at a time, the holder. A smaller budget is all reserve. Connections
-// that need the reserve wait in a queue, and the holder is its first.
+// that need the reserve wait in a queue, and the holder is its first. They don't time out while
+// others make progress. If waiting connections alone fill the budget, the holder times out.
 //
 // If an allocation fails, the budget shrinks to what fits, until no connection reads ahead.
 #pragma once

@@ -9,7 +9,8 @@
 // If most clocks are set back, the store's time must go on (kv/items/store_time.h). So each replica
 // also has a *kept time*, which rises with the median and with its store's time, and otherwise runs
 // on by the monotonic clock. Replicas report that too, and stamp with its median. They must agree
-// on it: a lock ends early if one replica stamps its start, and another has a later time.
+// on it: a lock ends early if one replica stamps its start, and another has a later time. After
+// a restart of all replicas, or `fresh_for` without a majority, it resumes at the store's time.
 #pragma once
 
 #include <chrono>

@@ -6,6 +6,9 @@
 // store runs them again, with the time and the random numbers of the script's run. So SPOP takes
 // the same members, and EXPIRE gives the same end. A hash proves that the writes are the same. Lua
 // and sums of floats run only at the front door.
+//
+// Every replica pays for running the commands. So a script that works long to write a few bytes,
+// such as a SINTERSTORE of large sets, sends its writes instead, if they fit.
 #pragma once
 
 #include <cstdint>
