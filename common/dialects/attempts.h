@@ -1,4 +1,4 @@
-// When a front door sends a program again, and how it asks for its turn (common/kv/program.h).
+// When a front door sends a program again, and how it reserves its keys (common/kv/program.h).
 #pragma once
 
 #include <algorithm>
@@ -19,13 +19,13 @@ namespace kv::dialects {
 
 class Attempts {
  public:
-  /// From the first failure on. A program that needs a long turn is limited by its Runner instead.
+  /// From the first failure on. With a long reservation, the Runner limits the program instead.
   static constexpr Duration time_max = std::chrono::seconds{5};
-  /// A turn expires sooner, unless the store's time stands still because clocks were set back.
-  static constexpr Duration turn_time_max = std::chrono::milliseconds{long_turn_ms};
-  /// A turn for some keys does not keep them from expiring. After so many failures in such a turn,
+  /// A reservation ends sooner, unless the store's time stands still because clocks were set back.
+  static constexpr Duration reservation_time_max = std::chrono::milliseconds{long_reservation_ms};
+  /// Reserved keys can still expire. After so many failures despite a reservation of some keys,
   /// a program asks for the whole store, whose time then stands still.
-  static constexpr int losses_in_turn_max = 3;
+  static constexpr int reserved_losses_max = 3;
   static constexpr const char* why_given_up =
       "other clients kept changing the same keys: try again";
 
@@ -39,20 +39,20 @@ class Attempts {
     return age(now) < time_max;
   }
 
-  /// A guard has failed, or it was another program's turn. From now on, only the turns of older
-  /// programs stop it. `id` is a random number.
+  /// A guard has failed, or another program had reserved a key. From now on, only the reservations
+  /// of older programs stop it. `id` is a random number.
   bool after_conflict(const ProgramReply& reply, std::uint64_t id, Instant now) {
     if (next_.id == 0) {
       next_.since_ms = reply.now_ms;
       next_.id = id | 1;
     }
-    return age(now) < time_max || next_.wants_long_turn;
+    return age(now) < time_max || next_.wants_long_reservation;
   }
 
-  /// After a conflict of a program with these guards: if the next attempt fails too, it gets its
-  /// turn for their keys. Beyond `keys_max` keys, those that have changed come first. An attempt
-  /// that `took` long needs a long turn.
-  void ask_for_turn(std::span<const Question> guards, const ProgramReply& reply,
+  /// After a conflict of a program with these guards: if the next attempt fails too, it reserves
+  /// their keys. Beyond `keys_max` keys, those that have changed come first. An attempt that `took`
+  /// long needs a long reservation.
+  void ask_for_reservation(std::span<const Question> guards, const ProgramReply& reply,
                     std::size_t keys_max, Duration took) {
     std::vector<ByteView> changed;
     std::vector<ByteView> others;
@@ -61,13 +61,13 @@ class Attempts {
       const bool has_changed = !read_string(answers).value_or("").empty();
       if (guard.kind == Question::Kind::list) {
         next_.wants_all_keys = true;
-      } else if (const ByteView owner = owner_of(guard.text); may_have_turn(owner)) {
+      } else if (const ByteView owner = owner_of(guard.text); can_be_reserved(owner)) {
         (has_changed ? changed : others).push_back(owner);
       }
     }
-    std::set<Bytes, std::less<>> keys{next_.turn_keys.begin(), next_.turn_keys.end()};
-    losses_in_turn_ += answers.empty() ? 0 : 1;
-    // It had its turn and nobody broke it. So it reads other keys in each run.
+    std::set<Bytes, std::less<>> keys{next_.keys_to_reserve.begin(), next_.keys_to_reserve.end()};
+    reserved_losses_ += answers.empty() ? 0 : 1;
+    // It had its reservation and nobody broke it. So it reads other keys in each run.
     const bool wanders =
         !answers.empty() && !changed.empty() &&
         std::ranges::none_of(changed, [&](ByteView key) { return keys.contains(key); });
@@ -75,17 +75,17 @@ class Attempts {
     for (std::size_t i = 0; i < changed.size() && keys.size() < keys_max; ++i) {
       keys.emplace(changed[i]);
     }
-    next_.turn_keys.assign(keys.begin(), keys.end());
+    next_.keys_to_reserve.assign(keys.begin(), keys.end());
     next_.wants_all_keys = next_.wants_all_keys || keys.size() >= keys_max || wanders ||
-                           losses_in_turn_ >= losses_in_turn_max;
-    next_.wants_long_turn = next_.wants_long_turn || 2 * took > std::chrono::milliseconds{turn_ms};
+                           reserved_losses_ >= reserved_losses_max;
+    next_.wants_long_reservation = next_.wants_long_reservation || 2 * took > std::chrono::milliseconds{reservation_ms};
   }
 
   /// For a program that can't fail otherwise.
-  void ignore_stale_turns(Instant now) { next_.ignores_turns = age(now) >= turn_time_max; }
+  void ignore_stale_reservations(Instant now) { next_.ignores_reservations = age(now) >= reservation_time_max; }
 
  private:
-  static bool may_have_turn(ByteView owner) {
+  static bool can_be_reserved(ByteView owner) {
     const KeyParts parts = parts_of(owner);
     return parts.space == KeySpace::item && parts.name.size() <= key_bytes_max;
   }
@@ -97,7 +97,7 @@ class Attempts {
 
   Attempt next_;
   std::optional<Instant> first_failure_;
-  int losses_in_turn_ = 0;
+  int reserved_losses_ = 0;
 };
 
 }  // namespace kv::dialects

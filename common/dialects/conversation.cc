@@ -296,7 +296,7 @@ void Conversation::send(Bytes& out, Owner& owner) {
   }
   static thread_local Command command;
   write_program(sent_, command);
-  // After a failure it lets the loop serve others, since it may wait for the turn of one of them.
+  // After a failure it lets the loop serve others, since one of them may hold a reservation.
   if (local != nullptr && !attempts_.has_failed()) {
     hear(local->execute(command), out, owner.runner());
   } else {
@@ -349,7 +349,7 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
   const Instant now = runner.loop().now();
   const auto differs = [this](const Queued& each) { return each.writes != queued_.front().writes; };
   if (reply.status == Status::ok) {
-    attempts_.ignore_stale_turns(now);
+    attempts_.ignore_stale_reservations(now);
     if (!attempts_.after_conflict(answer, runner.draw(), now)) {
       refuse(1, {.status = Status::conflict, .why = Attempts::why_given_up}, out);
     }

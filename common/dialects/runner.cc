@@ -218,7 +218,7 @@ bool Runner::hold_keys(Group& group, std::span<const Bytes> keys) {
     return true;
   }
   if (group.attempts.next().id != 0) {
-    return true;  // it may have its turn at the store, and the others wait for that to end
+    return true;  // it may have a reservation in the store, and the others wait for that to end
   }
   busy.resize(std::min(busy.size(), further_lines_max));
   for (Job* job : std::exchange(group.jobs, {})) {
@@ -396,8 +396,8 @@ bool Runner::plan(Group& group) {
   }
   const Attempt& attempt = group.attempts.next();
   const bool is_valid = group.items->is_of_one_moment();
-  const bool may_have_turn = !attempt.turn_keys.empty() || attempt.wants_all_keys;
-  if (is_valid && changes->empty() && !may_have_turn) {
+  const bool may_have_reservation = !attempt.keys_to_reserve.empty() || attempt.wants_all_keys;
+  if (is_valid && changes->empty() && !may_have_reservation) {
     return false;
   }
   group.is_optional = is_valid && only_keeps_scripts(*changes) && are_scripts(group.jobs);
@@ -435,7 +435,7 @@ bool Runner::prefers_commands(const Group& group, const Changes& changes) {
 }
 
 void Runner::plan_command(Group& group, Program program) const {
-  const bool writes = !program.changes.empty() || !program.attempt.turn_keys.empty() ||
+  const bool writes = !program.changes.empty() || !program.attempt.keys_to_reserve.empty() ||
                       program.attempt.wants_all_keys;
   group.command.verb = writes ? Verb::update : Verb::view;
   group.command.value.clear();
@@ -470,8 +470,8 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
     if (!group.attempts.after_conflict(answer, draw(), now)) {
       return hear_refusal(group, {.status = Status::conflict, .why = Attempts::why_given_up});
     }
-    group.attempts.ask_for_turn(group.asked, answer,
-                                service_.gives_views() ? replica_turn_keys_max : turn_keys_max,
+    group.attempts.ask_for_reservation(group.asked, answer,
+                                service_.gives_views() ? replica_reserved_keys_max : reserved_keys_max,
                                 now - std::exchange(group.attempt_began, now));
     group.utc = {};
     // A run without a new view would need guards for all that the script has read.

@@ -53,8 +53,8 @@ class Runner {
   static constexpr std::size_t held_lines_max = 10'000;
   /// After this time a job sends nothing more to the store, and fails.
   static constexpr Duration job_time_max = std::chrono::seconds{10};
-  /// Of a turn at a replica. Beyond it a job asks for the whole store.
-  static constexpr std::size_t replica_turn_keys_max = 1024;
+  /// Of a reservation at a replica. Beyond it a job asks for the whole store.
+  static constexpr std::size_t replica_reserved_keys_max = 1024;
 
   struct Loop {
     /// From any thread: runs the task later, on the loop's thread.

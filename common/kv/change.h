@@ -97,8 +97,8 @@ bool read_change(ByteView& bytes, ChangeView& change);
 /// In phase 3, revisions only order the changes of one key.
 enum class ChangeOrder : bool { of_all_keys, of_each_key };
 
-/// A program's turn (program.h) begins, is renewed or ends.
-struct TurnChange {
+/// A program's reservation (program.h) begins, is renewed or ends.
+struct ReservationChange {
   Bytes key;  // stored; empty: all keys
   std::uint64_t holder = 0;
   std::uint64_t lives_ms = 0;  // 0: it ends
@@ -111,7 +111,7 @@ struct ChangeBatch {
   /// Not 0: it does not continue the last batch. Changes up to this revision may be missing.
   Revision begins_after = 0;
   ChangeOrder order = ChangeOrder::of_all_keys;
-  std::vector<TurnChange> turns{};  // for the host, not for watchers
+  std::vector<ReservationChange> reservations{};  // for the host, not for watchers
   SkippedRevisions skipped{};       // so far
   bool lacks_values = false;        // it was too large, so its puts have none
 };

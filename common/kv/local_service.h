@@ -46,7 +46,7 @@ class LocalService : public Service {
   virtual bool wants_pipelines() const { return false; }
   /// Executes the first of these requests (Program::requests) one by one, appends their answers,
   /// and returns their number. It stops after long answers, and before a request that needs a
-  /// program, such as one that must wait for a turn. It may also stop earlier.
+  /// program, such as one that must wait for a reserved key. It may also stop earlier.
   virtual std::size_t try_requests(ByteView /*requests*/, Bytes& /*answers*/) { return 0; }
 
   using Work = std::function<void(Items&, const Basis&, Changes&)>;

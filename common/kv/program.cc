@@ -12,11 +12,11 @@ namespace kv {
 namespace {
 
 constexpr std::uint64_t guarded_bit = 1;
-constexpr std::uint64_t ignores_turns_bit = 2;
+constexpr std::uint64_t ignores_reservations_bit = 2;
 constexpr std::uint64_t stays_bit = 4;
 constexpr std::uint64_t has_failed_bit = 8;
 constexpr std::uint64_t all_keys_bit = 16;
-constexpr std::uint64_t long_turn_bit = 32;
+constexpr std::uint64_t long_reservation_bit = 32;
 constexpr std::uint64_t view_bit = 64;
 constexpr std::uint64_t replay_bit = 128;
 
@@ -66,17 +66,17 @@ class ProgramReader {
 /// Returns the bits of the head.
 std::uint64_t read_attempt(ProgramReader& reader, Attempt& attempt) {
   const std::uint64_t bits = reader.number();
-  attempt.ignores_turns = (bits & ignores_turns_bit) != 0;
+  attempt.ignores_reservations = (bits & ignores_reservations_bit) != 0;
   attempt.stays = (bits & stays_bit) != 0;
   attempt.wants_all_keys = (bits & all_keys_bit) != 0;
-  attempt.wants_long_turn = (bits & long_turn_bit) != 0;
+  attempt.wants_long_reservation = (bits & long_reservation_bit) != 0;
   if ((bits & has_failed_bit) != 0) {
     attempt.since_ms = reader.number();
     attempt.id = reader.number();
-    attempt.turn_keys.resize(reader.count());
-    for (Bytes& key : attempt.turn_keys) {
+    attempt.keys_to_reserve.resize(reader.count());
+    for (Bytes& key : attempt.keys_to_reserve) {
       key = reader.text();
-      reader.expect(!key.empty() && is_valid_entry(turn_key(key), {}));
+      reader.expect(!key.empty() && is_valid_entry(reservation_key(key), {}));
     }
   }
   return bits;
@@ -217,16 +217,16 @@ void append_program(Bytes& out, const Program& program) {
   const Attempt& attempt = program.attempt;
   const bool replays = program.is_guarded && !program.requests.empty();
   write_varint(out, (program.is_guarded ? guarded_bit : 0) |
-                        (attempt.ignores_turns ? ignores_turns_bit : 0) |
+                        (attempt.ignores_reservations ? ignores_reservations_bit : 0) |
                         (attempt.stays ? stays_bit : 0) | (attempt.id != 0 ? has_failed_bit : 0) |
                         (attempt.wants_all_keys ? all_keys_bit : 0) |
-                        (attempt.wants_long_turn ? long_turn_bit : 0) |
+                        (attempt.wants_long_reservation ? long_reservation_bit : 0) |
                         (program.wants_view ? view_bit : 0) | (replays ? replay_bit : 0));
   if (attempt.id != 0) {
     write_varint(out, attempt.since_ms);
     write_varint(out, attempt.id);
-    write_varint(out, attempt.turn_keys.size());
-    for (const Bytes& key : attempt.turn_keys) {
+    write_varint(out, attempt.keys_to_reserve.size());
+    for (const Bytes& key : attempt.keys_to_reserve) {
       write_string(out, key);
     }
   }

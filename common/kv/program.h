@@ -5,9 +5,9 @@
 // - Questions and writes, for what runs at a front door: scripts (common/dialects/runner.h).
 //   The writes happen only if the guarding questions still have the same answers.
 //
-// A guarded program can lose to faster writers again and again. So it may ask for its turn: when it
-// fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile, and
-// hosts hold back other writes (common/replica/loop/requests/key_reservations.h).
+// A guarded program can lose to faster writers again and again. So when it fails, it may reserve
+// its keys for reservation_ms. Younger programs that would write them fail meanwhile, and hosts
+// hold back other writes (common/replica/loop/requests/key_reservations.h).
 //
 // docs/STORAGE.md has the bytes.
 #pragma once
@@ -27,23 +27,23 @@ namespace kv {
 
 /// Of one request, or of the questions and writes of one program.
 inline constexpr std::size_t program_bytes_max = batch_bytes_max;
-inline constexpr std::uint64_t turn_ms = 1000;
-inline constexpr std::uint64_t long_turn_ms = 2000;
+inline constexpr std::uint64_t reservation_ms = 1000;
+inline constexpr std::uint64_t long_reservation_ms = 2000;
 /// For a service without a store, whose transactions may be short.
-inline constexpr std::size_t turn_keys_max = 32;
+inline constexpr std::size_t reserved_keys_max = 32;
 /// How many requests of a front door can share one guarded program.
 inline constexpr std::size_t program_steps_max = 64;
 
 /// What the front door knows about earlier attempts of a program.
 struct Attempt {
   std::uint64_t since_ms = 0;    // the store's time at its first failure; 0: none
-  std::uint64_t id = 0;          // of its turn
-  std::vector<Bytes> turn_keys;  // stored keys: it marks them if it fails, else it frees them
-  bool ignores_turns = false;
+  std::uint64_t id = 0;          // of its reservation
+  std::vector<Bytes> keys_to_reserve;  // stored keys: a failure reserves them, a success frees them
+  bool ignores_reservations = false;
   bool stays = false;  // the replica that is asked executes it
   // From feature level 2 on:
-  bool wants_all_keys = false;  // its turn is for the whole store
-  bool wants_long_turn = false;
+  bool wants_all_keys = false;  // it reserves the whole store
+  bool wants_long_reservation = false;
 };
 
 /// As a request's first byte: how its words are read, and its answers written.
@@ -102,12 +102,12 @@ struct Program {
 /// The value of a program's reply.
 struct ProgramReply {
   std::uint64_t now_ms = 0;
-  /// How many requests were executed: at least one, unless it is another program's turn. The store
-  /// stops early after long values. For a guarded program: 1 if its writes happened.
+  /// How many requests were executed: at least one, unless another program has reserved a key. The
+  /// store stops early after long values. For a guarded program: 1 if its writes happened.
   std::uint64_t done = 0;
   /// The answers of the requests. Or for each question a string, which is empty if it has no new
   /// answer; none at all if the guards held and there were writes. From feature level 2 on, one
-  /// more string follows if it has failed although it had its turn.
+  /// more string follows if it has failed despite its reservation.
   ByteView answers;
   std::uint64_t ahead_ms = 0;  // how far `now_ms` is ahead of UTC
 };

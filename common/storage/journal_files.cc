@@ -48,7 +48,7 @@ Result<SegmentFile> read_header(const JournalDirectory& directory, const std::st
 /// The last unit of a segment whose batches end at `position`.
 Bytes marker_at(const wire::JournalPosition& position) {
   Bytes marker(wire::journal_unit_bytes, '\0');
-  wire::write_journal_turn(marker.data(), position);
+  wire::write_segment_marker(marker.data(), position);
   return marker;
 }
 
@@ -231,7 +231,7 @@ Result<std::vector<JournalFiles::ReadSegment>> JournalFiles::read_needed_segment
       damage_ = read.error();
       segments_.take_before(from);
       open_ends.clear();
-    } else if (!read->end.turns) {
+    } else if (!read->end.has_marker) {
       open_ends.push_back(std::move(*read));
     }
   }
@@ -272,7 +272,7 @@ Result<JournalFiles::ReadSegment> JournalFiles::recover_segment(const SegmentFil
   if (end.verdict == wire::SegmentVerdict::damaged) {
     return damage(segment.path, end.offset, end.what);
   }
-  if (last && end.turns) {
+  if (last && end.has_marker) {
     return damage(segment.path, end.offset, "is not the last segment, but those after it are gone");
   }
   if (!last && next->header.start != end.position) {  // a torn end was dropped before `next` began

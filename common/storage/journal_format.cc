@@ -17,7 +17,7 @@ constexpr std::size_t block_data_bytes = journal_block_bytes - block_head_bytes;
 constexpr std::size_t batch_head_bytes = 24;
 constexpr std::size_t record_head_bytes = 4;
 /// The number of records in the marker of a following segment.
-constexpr std::uint32_t turns = UINT32_MAX;
+constexpr std::uint32_t records_in_marker = UINT32_MAX;
 
 constexpr std::size_t round_up(std::size_t number, std::size_t unit) {
   return (number + unit - 1) / unit * unit;
@@ -173,16 +173,16 @@ void write_journal_batch(char* at, JournalPosition& position, std::span<const By
       .record = position.record + records.size(), .block = position.block + blocks, .chain = last};
 }
 
-void write_journal_turn(char* at, JournalPosition position) {
+void write_segment_marker(char* at, JournalPosition position) {
   BlockDataWriter writer{at};
-  write_batch_head(writer, turns, position.record, 0);
+  write_batch_head(writer, records_in_marker, position.record, 0);
   seal(writer, at, unit_blocks, position);
 }
 
-Bytes encode_journal_turn_of_version_1(JournalPosition position) {
+Bytes encode_segment_marker_of_version_1(JournalPosition position) {
   Bytes block(journal_block_bytes, '\0');
   BlockDataWriter writer{block.data()};
-  write_batch_head(writer, turns, position.record, 0, 1);
+  write_batch_head(writer, records_in_marker, position.record, 0, 1);
   seal(writer, block.data(), 1, position);
   return block;
 }
@@ -244,11 +244,11 @@ bool SegmentReader::read_batch() {
     return false;
   }
   const auto count = get_fixed<std::uint32_t>(batch_, 4);
-  if (count == turns) {
+  if (count == records_in_marker) {
     end_ = {.offset = first * journal_block_bytes,
             .last_batch = last_batch_ * journal_block_bytes,
             .position = position_,
-            .turns = true};
+            .has_marker = true};
     return false;
   }
   if (!check_records(first)) {

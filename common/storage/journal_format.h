@@ -95,9 +95,9 @@ void write_journal_batch(char* at, JournalPosition& position, std::span<const By
 
 /// Writes the unit that says that another segment follows. Call it only when that segment exists
 /// durably.
-void write_journal_turn(char* at, JournalPosition position);
+void write_segment_marker(char* at, JournalPosition position);
 /// The same for a segment of version 1: one block.
-Bytes encode_journal_turn_of_version_1(JournalPosition position);
+Bytes encode_segment_marker_of_version_1(JournalPosition position);
 
 enum class SegmentVerdict : std::uint8_t {
   whole,    // the last good batch is the last one that was written
@@ -111,7 +111,7 @@ struct SegmentEnd {
   std::uint64_t torn_bytes = 0;  // torn: how much to wipe from `offset` on
   std::uint64_t last_batch = 0;  // where the last good batch begins; `offset` if there is none
   JournalPosition position;      // after the last good batch
-  bool turns = false;            // another segment follows
+  bool has_marker = false;       // another segment follows
   std::string what;              // damaged: the reason, in one line
 };
 

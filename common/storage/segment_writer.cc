@@ -136,9 +136,9 @@ std::error_code mark_that_another_follows(const JournalDirectory& directory, Fil
                                           wire::JournalPosition position) {
   Bytes marker(journal_unit_bytes, '\0');
   if (segment.has_current_format()) {
-    wire::write_journal_turn(marker.data(), position);
+    wire::write_segment_marker(marker.data(), position);
   } else {
-    marker = wire::encode_journal_turn_of_version_1(position);
+    marker = wire::encode_segment_marker_of_version_1(position);
   }
   // In both formats, the header is as long as the marker.
   const std::uint64_t end =

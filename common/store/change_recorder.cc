@@ -226,7 +226,7 @@ void ChangeRecorder::take(std::vector<ChangeBatch>& out) {
 }
 
 void ChangeRecorder::end_batch(std::vector<ChangeBatch>& out) {
-  if (changes_.empty() && begins_after_ == 0 && turns_.empty()) {
+  if (changes_.empty() && begins_after_ == 0 && reservations_.empty()) {
     return;
   }
   // The feed keeps them for long, so they must have little spare capacity. A copy has none.
@@ -236,7 +236,7 @@ void ChangeRecorder::end_batch(std::vector<ChangeBatch>& out) {
                  .highest = highest_,
                  .begins_after = std::exchange(begins_after_, 0),
                  .order = order_,
-                 .turns = std::exchange(turns_, {}),
+                 .reservations = std::exchange(reservations_, {}),
                  .lacks_values = std::exchange(lacks_values_, false)});
   changes_.clear();
   if (changes_.capacity() > kept_changes_bytes_max) {

@@ -39,7 +39,7 @@ class ChangeRecorder {
   void add_put(ByteView key, ByteView stored, Revision revision);
   void add_erase(ByteView key, Revision revision);
   void add_expiry(ByteView key, Revision revision);
-  void add_turn(TurnChange turn) { turns_.push_back(std::move(turn)); }
+  void add_reservation(ReservationChange change) { reservations_.push_back(std::move(change)); }
 
   /// Appends batches, if there is news.
   void take(std::vector<ChangeBatch>& out);
@@ -66,7 +66,7 @@ class ChangeRecorder {
   std::vector<ChangeBatch> ended_;  // each ends with a long value, and comes before changes_
   std::size_t ended_bytes_ = 0;
   Bytes changes_;
-  std::vector<TurnChange> turns_;
+  std::vector<ReservationChange> reservations_;
   Position next_{0, 0};
   Revision highest_;
   Revision begins_after_;

@@ -233,8 +233,8 @@ class ShardedStore::Locked final : public Items {
       const Basis one = store->basis_at(all.now_ms, stamp);
       all.now_ms = std::max(all.now_ms, one.now_ms);
       all.revision = std::max(all.revision, one.revision);
-      all.has_turns = all.has_turns || one.has_turns;
-      all.has_turn_for_all = all.has_turn_for_all || one.has_turn_for_all;
+      all.has_reservations = all.has_reservations || one.has_reservations;
+      all.is_all_reserved = all.is_all_reserved || one.is_all_reserved;
       all.feature_level = one.feature_level;
     }
     return all;
@@ -584,7 +584,7 @@ std::size_t ShardedStore::try_requests_on_several_keys(ByteView requests, Bytes&
     InOrder order{*this, locked.stores()};
     Basis basis = done == 0 ? locked.basis({}) : locked.basis_at(time, {});
     time = basis.time();
-    if (basis.now_ms <= Stamp::time_unknown || basis.has_turns) {
+    if (basis.now_ms <= Stamp::time_unknown || basis.has_reservations) {
       break;
     }
     basis.memory_max = basis.is_full() ? basis.memory_max : 0;  // as in Store::try_request()

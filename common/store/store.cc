@@ -110,8 +110,8 @@ Basis Store::basis_at(StoreTime time, const Stamp& stamp) const {
           .revision = revision_,
           .used_bytes = clock_ ? used_bytes() + used_elsewhere_ : used_bytes(stamp.feature_level),
           .memory_max = clock_ ? memory_max_ : stamp.memory_max,
-          .has_turns = totals_.turns > 0,
-          .has_turn_for_all = has_turn_for_all_,
+          .has_reservations = totals_.reservations > 0,
+          .is_all_reserved = is_all_reserved_,
           .feature_level = clock_ ? newest_feature_level : stamp.feature_level,
           .skipped = skipped_,
           .ahead_ms = time.ahead_ms()};
@@ -135,12 +135,12 @@ void Store::record(const Changes& changes) {
 void Store::take_changes(std::vector<ChangeBatch>& out, ChangeOrder order) {
   if (!recorder_) {
     recorder_ = std::make_shared<ChangeRecorder>(order, revision_);
-    // A snapshot may have brought turns. The host must hold back writes for those too.
+    // A snapshot may have brought reservations. The host must hold back writes for those too.
     table_.visit_while(databases, [this](ByteView key, ByteView stored) {
-      if (const KeyParts parts = parts_of(key); parts.space == KeySpace::turn) {
-        record_turn(parts.name, item_of(stored).value, ends_ms_of(stored));
+      if (const KeyParts parts = parts_of(key); parts.space == KeySpace::reservation) {
+        record_reservation(parts.name, item_of(stored).value, ends_ms_of(stored));
       }
-      return totals_.turns > 0;
+      return totals_.reservations > 0;
     });
   }
   const std::size_t batches = out.size();
@@ -335,16 +335,16 @@ void Store::digest_edit(const HashedKey& key, ByteView head, const Splice& splic
     totals_.expiring[parts.database] += expires ? step : 0;
   }
   totals_.scripts += parts.space == KeySpace::script ? step : 0;
-  totals_.turns += parts.space == KeySpace::turn ? step : 0;
+  totals_.reservations += parts.space == KeySpace::reservation ? step : 0;
 }
 
 void Store::count_added(const HashedKey& key, ByteView value) {
   add_to_totals(key.key, value, 1);
   const std::uint64_t ends_ms = ends_ms_of(value);
   const KeyParts parts = parts_of(key.key);
-  if (parts.space == KeySpace::turn) [[unlikely]] {
-    has_turn_for_all_ = has_turn_for_all_ || parts.name.empty();
-    record_turn(parts.name, item_of(value).value, ends_ms);
+  if (parts.space == KeySpace::reservation) [[unlikely]] {
+    is_all_reserved_ = is_all_reserved_ || parts.name.empty();
+    record_reservation(parts.name, item_of(value).value, ends_ms);
   }
   if (ends_ms != 0) {
     expiry_.add({ends_ms, key.hash, space_of(key.key), parts.space == KeySpace::item});
@@ -358,9 +358,9 @@ void Store::count_removed(const HashedKey& key, ByteView value) {
   add_to_totals(key.key, value, ~std::uint64_t{0});
   const std::uint64_t ends_ms = ends_ms_of(value);
   const KeyParts parts = parts_of(key.key);
-  if (parts.space == KeySpace::turn) [[unlikely]] {
-    has_turn_for_all_ = has_turn_for_all_ && !parts.name.empty();
-    record_turn(parts.name, item_of(value).value, 0);
+  if (parts.space == KeySpace::reservation) [[unlikely]] {
+    is_all_reserved_ = is_all_reserved_ && !parts.name.empty();
+    record_reservation(parts.name, item_of(value).value, 0);
   }
   if (ends_ms != 0) {
     expiry_.remove({ends_ms, key.hash, space_of(key.key), parts.space == KeySpace::item});
@@ -376,10 +376,10 @@ void Store::count_erasure(const HashedKey& key, ByteView value, Revision revisio
   digest(key, std::nullopt, revision);
 }
 
-/// `ends_ms` is 0 if the turn ends now.
-void Store::record_turn(ByteView owner, ByteView holder, std::uint64_t ends_ms) {
+/// `ends_ms` is 0 if the reservation ends now.
+void Store::record_reservation(ByteView owner, ByteView holder, std::uint64_t ends_ms) {
   if (recorder_) {
-    recorder_->add_turn({.key = Bytes{owner},
+    recorder_->add_reservation({.key = Bytes{owner},
                          .holder = hash_of(holder),
                          .lives_ms = ends_ms - std::min(ends_ms, time_ms_)});
   }
@@ -404,8 +404,8 @@ void Store::flush(std::uint32_t spaces, Revision revision) {
     return true;
   };
   for (unsigned space = 0; space < key_spaces; ++space) {
-    // The last space has the scripts, and the turns of all databases.
-    if ((spaces >> space & 1) != 0 || (space == databases && totals_.turns > 0)) {
+    // The last space has the scripts, and the reservations of all databases.
+    if ((spaces >> space & 1) != 0 || (space == databases && totals_.reservations > 0)) {
       table_.erase_if(space, goes);
     }
   }
@@ -422,7 +422,7 @@ void Store::clear() {
   backup_ = {};
   totals_ = {};
   entries_of_space_ = {};
-  has_turn_for_all_ = false;
+  is_all_reserved_ = false;
   expiry_ = {};
   erasures_ = {};
   recorder_.reset();

@@ -89,7 +89,7 @@ class Store : public Items {
   std::uint64_t apply_with_digest(const Command& command, Reply& reply);
   /// As apply() for a program of this one request, but it only appends the answer, and counts no
   /// work. If it returns false, nothing has happened: the store has no clock, is full, or has a
-  /// program's turn.
+  /// program's reservation.
   bool try_request(const Request& request, Bytes& answers);
   /// See LocalService::execute_plain(). It ignores IDs.
   std::size_t try_plain(std::span<const PlainRequest> requests, PlainAnswers& answers);
@@ -315,7 +315,7 @@ class Store : public Items {
   void count_added(const HashedKey& key, ByteView value);
   void count_removed(const HashedKey& key, ByteView value);
   void add_to_totals(ByteView key, ByteView value, std::uint64_t step);
-  void record_turn(ByteView owner, ByteView holder, std::uint64_t ends_ms);
+  void record_reservation(ByteView owner, ByteView holder, std::uint64_t ends_ms);
   void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
   ByteView key_of(const ExpiryIndex::End& end) const;
   void digest(const HashedKey& key, std::optional<ByteView> value, Revision revision);
@@ -361,7 +361,7 @@ class Store : public Items {
   SkippedRevisions skipped_;
   Totals totals_;
   std::array<std::size_t, key_spaces> entries_of_space_{};
-  bool has_turn_for_all_ = false;
+  bool is_all_reserved_ = false;
   ExpiryIndex expiry_;
   Erasures erasures_;
   const Observer* observer_ = nullptr;        // during commit()

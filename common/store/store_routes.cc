@@ -232,7 +232,7 @@ ReplyView Store::apply_planned(const Command& command) {
 /// Takes route 4, 5 or 6, as the request would in a program.
 bool Store::try_request(const Request& request, Bytes& answers) {
   Basis now = basis();
-  if (now.now_ms <= Stamp::time_unknown || now.is_full() || now.has_turns || !clock_) {
+  if (now.now_ms <= Stamp::time_unknown || now.is_full() || now.has_reservations || !clock_) {
     return false;
   }
   now.memory_max = 0;  // the request that reaches the limit completes, so nothing need be weighed

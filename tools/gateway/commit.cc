@@ -17,7 +17,7 @@ class Commit {
   Commit(const Changes& changes, ReadItems& items, const Layout& layout)
       : flushed_(changes.flushed), items_(items), layout_(layout) {
     for (const Changes::Write& write : changes.writes) {
-      if (parts_of(write.key).space != KeySpace::turn) {
+      if (parts_of(write.key).space != KeySpace::reservation) {
         writes_.emplace(write.key, write.stored);
       }
     }

@@ -25,7 +25,7 @@ class Layout {
  public:
   explicit Layout(std::string prefix) : prefix_(std::move(prefix)) {}
 
-  /// `stored_key` is any but a turn's (stored_key.h).
+  /// `stored_key` is any but a reservation's (stored_key.h).
   Bytes key_of(ByteView stored_key) const;
   /// The pages of an item, from that number on.
   KeyRange pages_of(ByteView owner, std::uint32_t first) const;

@@ -50,10 +50,10 @@ void ReadItems::begin_run(Revision absent_shift) {
   }
 }
 
-/// Nobody has a turn here. A page is guarded by its item, which each change of a page rewrites.
+/// No key is reserved here. A page is guarded by its item, which each change of a page rewrites.
 Found ReadItems::find(ByteView key) {
   const KeyParts parts = parts_of(key);
-  if (parts.space == KeySpace::turn) {
+  if (parts.space == KeySpace::reservation) {
     return {};
   }
   if (parts.space == KeySpace::page) {

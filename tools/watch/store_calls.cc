@@ -33,11 +33,11 @@ void add_store_flags(host::Flags& flags, remote::RemoteFlags& target) {
   });
 }
 
-/// The attempts of one call. Their `turn` counts the servers, from the preferred one on.
+/// The attempts of one call. Their `position` counts the servers, from the preferred one on.
 class StoreCalls::Attempts {
  public:
   struct Ended {
-    std::size_t turn = 0;
+    std::size_t position = 0;
     Instant sent;
     rpc::CallResult result;
   };
@@ -52,22 +52,22 @@ class StoreCalls::Attempts {
     constexpr Duration delay_min = std::chrono::milliseconds{100};
     const Duration delay =
         std::min(std::max(delay_min, 2 * store.latency_), plan.timeout / (std::ssize(due_) + 1));
-    for (std::size_t turn = 1; turn < due_.size() && !plan.asks_all_at_once; ++turn) {
-      due_[turn] = now + plan.wait + delay * static_cast<int>(turn);
+    for (std::size_t position = 1; position < due_.size() && !plan.asks_all_at_once; ++position) {
+      due_[position] = now + plan.wait + delay * static_cast<int>(position);
     }
   }
   Attempts(const Attempts&) = delete;
   Attempts& operator=(const Attempts&) = delete;
   ~Attempts() {
     if (open_ > 0) {
-      for (const auto& [turn, number] : numbers_) {
-        client(turn).cancel(number);
+      for (const auto& [position, number] : numbers_) {
+        client(position).cancel(number);
       }
       store_.loop_->run_some({});
     }
   }
 
-  std::size_t server(std::size_t turn) const { return (first_ + turn) % due_.size(); }
+  std::size_t server(std::size_t position) const { return (first_ + position) % due_.size(); }
   bool is_over() const {
     return host::run_now() >= until_ || (open_ == 0 && servers_asked_ == due_.size()) ||
            (plan_.interrupted && plan_.interrupted());
@@ -76,17 +76,17 @@ class StoreCalls::Attempts {
   /// Starts the attempts that are due, and waits for an event. Returns those that have ended.
   std::vector<Ended> run() {
     const Instant now = host::run_now();
-    for (std::size_t turn = 0; turn < due_.size(); ++turn) {
+    for (std::size_t position = 0; position < due_.size(); ++position) {
       const bool follows_failure =
-          turn > 0 && turn == servers_asked_ && (has_failure_ || client(turn - 1).last_failure());
-      if (now >= due_[turn] || follows_failure) {
-        start(turn, now);
+          position > 0 && position == servers_asked_ && (has_failure_ || client(position - 1).last_failure());
+      if (now >= due_[position] || follows_failure) {
+        start(position, now);
       }
     }
     const Instant wake = std::min({std::ranges::min(due_), until_, now + retry_pause});
     store_.loop_->run_some(std::max(wake - now, Duration{}));
     for (const Ended& each : *ended_) {
-      due_[each.turn] = host::run_now() + retry_pause;
+      due_[each.position] = host::run_now() + retry_pause;
       has_failure_ = true;  // otherwise the call ends
       --open_;
     }
@@ -94,18 +94,18 @@ class StoreCalls::Attempts {
   }
 
  private:
-  rpc::RpcClient& client(std::size_t turn) { return *store_.clients_[server(turn)]; }
+  rpc::RpcClient& client(std::size_t position) { return *store_.clients_[server(position)]; }
 
-  void start(std::size_t turn, Instant now) {
+  void start(std::size_t position, Instant now) {
     const bool is_first = numbers_.empty();
-    const auto on_result = [ended = ended_, turn, now](rpc::CallResult&& result) {
-      ended->push_back({turn, now, std::move(result)});
+    const auto on_result = [ended = ended_, position, now](rpc::CallResult&& result) {
+      ended->push_back({position, now, std::move(result)});
     };
     numbers_.emplace_back(
-        turn, client(turn).call(is_first ? plan_.first : plan_.later, until_ - now, on_result));
+        position, client(position).call(is_first ? plan_.first : plan_.later, until_ - now, on_result));
     // A silent server is asked again: it may have passed the request to a leader that has died.
-    due_[turn] = now + (is_first ? plan_.wait : Duration{}) + plan_.timeout / 2;
-    servers_asked_ = std::max(servers_asked_, turn + 1);
+    due_[position] = now + (is_first ? plan_.wait : Duration{}) + plan_.timeout / 2;
+    servers_asked_ = std::max(servers_asked_, position + 1);
     has_failure_ = false;
     ++open_;
   }
@@ -114,7 +114,7 @@ class StoreCalls::Attempts {
   const Plan& plan_;
   const std::size_t first_;
   const Instant until_;
-  std::vector<Instant> due_;  // of each turn's next attempt
+  std::vector<Instant> due_;  // of the next attempt, by position
   std::vector<std::pair<std::size_t, rpc::CallNumber>> numbers_;
   /// Shared, because a cancelled attempt can end after the call.
   const std::shared_ptr<std::vector<Ended>> ended_ = std::make_shared<std::vector<Ended>>();
@@ -185,8 +185,8 @@ void StoreCalls::ask_servers(const Plan& plan, const Accept& accept) {
   Attempts attempts{*this, plan, host::run_now()};
   while (!attempts.is_over()) {
     for (Attempts::Ended& ended : attempts.run()) {
-      if (accept(checked(attempts.server(ended.turn), std::move(ended.result)))) {
-        preferred_ = attempts.server(ended.turn);
+      if (accept(checked(attempts.server(ended.position), std::move(ended.result)))) {
+        preferred_ = attempts.server(ended.position);
         latency_ = plan.wait == Duration{} ? host::run_now() - ended.sent : latency_;
         return;
       }
@@ -205,7 +205,7 @@ std::optional<rpc::CallResult> StoreCalls::identify(Duration timeout,
   for (Attempts attempts{*this, plan, host::run_now()}; !attempts.is_over();) {
     for (const Attempts::Ended& ended : attempts.run()) {
       if (const auto list = rpc::RpcClient::read<rpc::MethodList>(ended.result).answer) {
-        const std::size_t server = attempts.server(ended.turn);
+        const std::size_t server = attempts.server(ended.position);
         identity_ = Identity{server, remote::is_replica(*list), clients_[server]->server_memory()};
         return std::nullopt;
       }

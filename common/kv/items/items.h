@@ -44,7 +44,7 @@ struct Totals {
   std::array<std::uint64_t, databases> keys{};
   std::array<std::uint64_t, databases> expiring{};
   std::uint64_t scripts = 0;
-  std::uint64_t turns = 0;
+  std::uint64_t reservations = 0;
   /// Keys, values and a fixed amount for each entry, without scripts. Replicas with the same
   /// entries agree on it.
   std::uint64_t used_bytes = 0;
@@ -61,7 +61,7 @@ struct Totals {
       visit(all.expiring[database]...);
     }
     visit(all.scripts...);
-    visit(all.turns...);
+    visit(all.reservations...);
     visit(all.used_bytes...);
     visit(all.memory_bytes...);
     visit(all.script_bytes...);
@@ -104,8 +104,8 @@ struct Basis {
   Revision revision = oldest_revision;  // the highest so far
   std::uint64_t used_bytes = 0;
   std::uint64_t memory_max = 0;
-  bool has_turns = false;
-  bool has_turn_for_all = false;  // see program.h
+  bool has_reservations = false;
+  bool is_all_reserved = false;  // see program.h
   FeatureLevel feature_level = first_feature_level;
   SkippedRevisions skipped{};
   std::uint64_t script_bytes_max = 0;  // only a front door sets it: see script.h. 0: no limit

@@ -33,7 +33,7 @@ KeyParts parts_of_marked(ByteView key) {
       rest = rest.substr(0, rest.size() - page_number_bytes);
       return {KeySpace::page, database_of(rest), rest};
     case 't':
-      return {KeySpace::turn, database_of(rest), rest};
+      return {KeySpace::reservation, database_of(rest), rest};
     case 's':
       return {KeySpace::script, 0, rest};
     case 'l':
@@ -45,7 +45,7 @@ KeyParts parts_of_marked(ByteView key) {
 
 ByteView owner_of(ByteView key) {
   const KeyParts parts = parts_of(key);
-  return parts.space == KeySpace::page || parts.space == KeySpace::turn ? parts.name : key;
+  return parts.space == KeySpace::page || parts.space == KeySpace::reservation ? parts.name : key;
 }
 
 bool is_flushed(ByteView key, std::uint32_t spaces) {
@@ -90,7 +90,7 @@ Bytes page_key(ByteView owner, std::uint32_t page) {
   return key;
 }
 
-Bytes turn_key(ByteView owner) {
+Bytes reservation_key(ByteView owner) {
   return marked('t', owner);
 }
 

@@ -4,9 +4,8 @@
 // An item of database 0 is stored under its own key. Every other key is marked:
 //   head_mark (item.h), the database's number, the item's key   also for an empty or marked key
 //   head_mark, 'p', the item's stored key, 4 bytes of number    a page of that item
-//   head_mark, 't', the item's stored key                       whose turn it is (program.h);
-//   without
-//                                                               a key: for all items
+//   head_mark, 't', the item's stored key                       its reservation (program.h);
+//                                                               without a key: that of all items
 //   head_mark, 's', a script's name                             its text
 //   head_mark, 'l', one byte                                    a list of loaded scripts
 //   head_mark, 'l', one byte, 'e'                               a list of texts of EVAL
@@ -30,12 +29,12 @@ inline constexpr std::size_t entry_bytes_max = 3 * value_bytes_max;
 inline constexpr std::uint32_t all_databases = (1U << databases) - 1;
 inline constexpr std::uint32_t all_scripts = 1U << databases;
 
-enum class KeySpace : std::uint8_t { item, page, turn, script, script_list };
+enum class KeySpace : std::uint8_t { item, page, reservation, script, script_list };
 
 struct KeyParts {
   KeySpace space = KeySpace::item;
   unsigned database = 0;  // of the item
-  ByteView name;          // item: its key for clients; page and turn: the item's stored key
+  ByteView name;          // item: its key for clients; page and reservation: the item's stored key
 };
 
 [[gnu::always_inline]] inline bool is_marked(ByteView key) {
@@ -78,7 +77,7 @@ Bytes item_key(unsigned database, ByteView key);
 /// A view of `buffer`.
 ByteView page_key(ByteView owner, std::uint32_t page, Bytes& buffer);
 Bytes page_key(ByteView owner, std::uint32_t page);
-Bytes turn_key(ByteView owner);
+Bytes reservation_key(ByteView owner);
 Bytes script_key(ByteView name);
 /// What all scripts may take beside a store with this limit. 0 is no limit of the store.
 std::uint64_t script_bytes_max_for(std::uint64_t memory_max);

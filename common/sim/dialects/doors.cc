@@ -244,9 +244,9 @@ void Doors::submit(NodeId node, const Command& command, Service::Done done, std:
     world_.marks.emplace("a script's commands are replayed;");
   }
   if (const Attempt& attempt = program.attempt; attempt.id != 0) {
-    world_.marks.emplace(attempt.wants_all_keys      ? "a turn for all keys;"
-                         : attempt.turn_keys.empty() ? "a conflict;"
-                                                     : "a turn;");
+    world_.marks.emplace(attempt.wants_all_keys      ? "a reservation for all keys;"
+                         : attempt.keys_to_reserve.empty() ? "a conflict;"
+                                                     : "a reservation;");
   }
 }
 

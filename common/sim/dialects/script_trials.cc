@@ -52,7 +52,7 @@ void ScriptTrials::begin_trial() {
       world_.marks.emplace("a script has passed plain puts;");
     }
     if (answers.front().kind == '-' && writes_) {
-      reserved_until_ = world_.now() + std::chrono::milliseconds{long_turn_ms};
+      reserved_until_ = world_.now() + std::chrono::milliseconds{long_reservation_ms};
     }
     if (++trials_ended_ < trials) {
       doors_.after(random_.between(Duration{}, duration_ / trials), [this] { begin_trial(); });

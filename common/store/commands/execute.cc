@@ -8,7 +8,7 @@
 #include "common/kv/program.h"
 #include "common/store/commands/replay.h"
 #include "common/store/commands/request.h"
-#include "common/store/commands/turns.h"
+#include "common/store/commands/reservations.h"
 #include "common/store/commands/workspace.h"
 
 namespace kv {
@@ -195,7 +195,7 @@ Reply run_plain(Workspace& items, const Command& command, const Executor::Shortc
 std::optional<Program> program_in(const Command& command) {
   std::optional<Program> program = program_of(command.value);
   if (program && !has(command.stamp.feature_level, Feature::wide_reservations)) {
-    program->attempt.wants_all_keys = program->attempt.wants_long_turn = false;
+    program->attempt.wants_all_keys = program->attempt.wants_long_reservation = false;
   }
   if (program && program->is_guarded && !program->requests.empty() &&
       !has(command.stamp.feature_level, Feature::commits_with_commands)) {
@@ -267,7 +267,7 @@ bool run_guarded(Workspace& items, Program& program, Budget& budget, Bytes& answ
       items.write(write.key, write.stored);
     }
   }
-  if (commands::is_out_of_turn(items, program.attempt)) {
+  if (commands::violates_reservation(items, program.attempt)) {
     items.take_back();
     return false;
   }
@@ -296,7 +296,7 @@ Reply run_scan(const Command& command, Items& items, const Basis& basis, std::ui
 // --- keys ----------------------------------------------------------------------------------------
 
 void add_owners(const Program& program, std::vector<std::string>& keys) {
-  keys.insert(keys.end(), program.attempt.turn_keys.begin(), program.attempt.turn_keys.end());
+  keys.insert(keys.end(), program.attempt.keys_to_reserve.begin(), program.attempt.keys_to_reserve.end());
   for (const Question& question : program.questions) {
     if (question.kind != Question::Kind::totals) {
       keys.emplace_back(question.kind == Question::Kind::list ? "" : owner_of(question.text));
@@ -321,7 +321,7 @@ void add_owners(const Program& program, std::vector<std::string>& keys) {
 
 bool Executor::write_in_place(const Shortcuts& shortcuts) {
   const Basis& basis = workspace_.basis();
-  if (basis.memory_max != 0 || basis.has_turns || !workspace_.holds_no_changes()) {
+  if (basis.memory_max != 0 || basis.has_reservations || !workspace_.holds_no_changes()) {
     return false;
   }
   const std::size_t touched = shortcuts.write_in_place(request_, answers_);
@@ -358,7 +358,7 @@ std::uint64_t Executor::run_requests(const Program& program, Verb verb,
     work += budget.counts_all_work() ? budget.work() : 0;
     work_ += budget.work();
     if (items.has_listed_after_writes() ||
-        (!budget.is_refused() && commands::is_out_of_turn(items, program.attempt))) {
+        (!budget.is_refused() && commands::violates_reservation(items, program.attempt))) {
       items.take_back();
       break;
     }
@@ -395,9 +395,9 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
   const std::uint64_t now_ms =
       std::max(items.basis().now_ms, has_run_time ? command.stamp.now_ms : 0);
   if (done > 0 || budget.is_refused()) {
-    commands::end_turn(items, program->attempt);
-  } else if (commands::take_turn(items, program->attempt, now_ms) && program->is_guarded) {
-    write_string(answers_, "had its turn");
+    commands::free_keys(items, program->attempt);
+  } else if (commands::reserve_keys(items, program->attempt, now_ms) && program->is_guarded) {
+    write_string(answers_, "had its turn");  // wire bytes: see ProgramReply::answers
   }
   if (budget.is_refused()) {
     return refusal_for(budget);

@@ -40,14 +40,14 @@ class Executor {
     /// See Workspace::hand_over().
     CommitRequest commit;
     /// May execute a request itself, and append its answer. Returns the bytes that it has touched,
-    /// or 0. It is not called if a request could be out of turn, or find the store full.
+    /// or 0. It is not called if a request could meet a reservation, or find the store full.
     std::function<std::size_t(const Request&, Bytes& answers)> write_in_place;
   };
 
   /// The plan has only the changes that took no shortcut.
   Plan execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts = nullptr);
   /// Executes a request outside a program, and appends its answer. The basis must have the time,
-  /// and no turns. Returns the changes that `commit` has not taken; it may be empty.
+  /// and no reservations. Returns the changes that `commit` has not taken; it may be empty.
   Changes execute_request(const Request& request, const Basis& basis, const CommitRequest& commit,
                           Bytes& answers);
   /// The units of commands::Budget that the last command's program has spent.

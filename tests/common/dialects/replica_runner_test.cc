@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_only_reads_does_not_wait_for_those_that_write
   world.store.answer_all();
 }
 
-BOOST_AUTO_TEST_CASE(a_writing_script_gets_its_turn_for_any_keys) {
+BOOST_AUTO_TEST_CASE(a_writing_script_can_reserve_any_keys) {
   int version = 0;
   const auto next = [&version] { return std::to_string(++version); };
   const std::vector<std::pair<std::string, std::function<std::string()>>> races{
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(a_writing_script_gets_its_turn_for_any_keys) {
     const std::string script = world.eval(reads + " return redis.call('incr', 'runs')");
     BOOST_TEST(world.race(script, overtake) <= 12, reads);
     BOOST_TEST(world.talk.answered == ":1\r\n", reads);
-    BOOST_TEST(world.store.store.totals().turns == 0U, reads);
+    BOOST_TEST(world.store.store.totals().reservations == 0U, reads);
   }
 }
 
@@ -191,14 +191,14 @@ BOOST_AUTO_TEST_CASE(an_item_that_a_script_finds_expired_stays_gone) {
   BOOST_TEST(world.other.ask("EXISTS lock\n") == ":0\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_script_that_only_reads_takes_no_turn_while_items_expire) {
+BOOST_AUTO_TEST_CASE(a_script_that_only_reads_reserves_nothing_while_items_expire) {
   for (const std::string database : {"0", "1"}) {
     World world;
     const std::string count = world.eval("redis.call('dbsize') return 1");
     world.other.ask("SELECT " + database + "\n");
     int number = 0;
     const auto overtake = [&] {
-      BOOST_TEST(world.store.store.totals().turns == 0U);
+      BOOST_TEST(world.store.store.totals().reservations == 0U);
       return "MSET k" + std::to_string(++number) + " 1\n";
     };
     for (int i = 1; i <= 100; ++i) {

@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(scripts_of_one_door_and_key_share_their_commit) {
   BOOST_TEST(world.store.answered == 4U);
 }
 
-BOOST_AUTO_TEST_CASE(a_script_that_always_comes_second_gets_its_turn) {
+BOOST_AUTO_TEST_CASE(a_script_that_always_comes_second_gets_a_reservation) {
   World world;
   int rounds = 0;
   for (world.talk.send(add_one); world.talk.answered.empty() && rounds < 20; ++rounds) {
@@ -72,7 +72,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_always_comes_second_gets_its_turn) {
   BOOST_TEST(rounds <= 5);
   world.store.answer_all();
   BOOST_TEST((world.store.store.get("n") == std::to_string(rounds + 2)));
-  BOOST_TEST(world.store.store.totals().turns == 0U);
+  BOOST_TEST(world.store.store.totals().reservations == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(a_key_that_comes_after_keys_was_read_makes_the_script_run_again) {
@@ -98,7 +98,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_only_reads_sees_one_moment) {
   BOOST_TEST(world.talk.ask("") == "*2\r\n$1\r\n5\r\n$1\r\n5\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_script_that_only_reads_and_is_always_overtaken_gets_its_turn) {
+BOOST_AUTO_TEST_CASE(a_script_that_only_reads_and_is_always_overtaken_gets_a_reservation) {
   World world;
   int version = 0;
   const auto publish = [&] {

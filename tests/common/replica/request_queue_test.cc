@@ -42,7 +42,7 @@ Command get(const std::string& key) {
 /// A RequestQueue with its OpenRequests and a manual clock.
 struct World final : LoopEnvironment {
   void reserve(const std::string& key, std::uint64_t holder, std::uint64_t lives_ms) {
-    std::vector<ChangeBatch> batches{{.turns = {{key, holder, lives_ms}}}};
+    std::vector<ChangeBatch> batches{{.reservations = {{key, holder, lives_ms}}}};
     queue.take_reservations(batches, time);
     BOOST_TEST(batches.empty());
     time += milliseconds{1};

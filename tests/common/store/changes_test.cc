@@ -563,13 +563,13 @@ BOOST_AUTO_TEST_CASE(a_copy_by_a_resuming_watch_equals_the_store_and_never_goes_
   BOOST_TEST(reloads > 40);
 }
 
-BOOST_AUTO_TEST_CASE(a_store_reports_the_turns_that_it_has_got_from_a_snapshot) {
+BOOST_AUTO_TEST_CASE(a_store_reports_the_reservations_that_it_has_got_from_a_snapshot) {
   constexpr std::uint64_t now_ms = 1'700'000'000'000;
   Store source;
   source.commit(
       {.now_ms = now_ms,
        .revision = oldest_revision + 1,
-       .writes = {{turn_key("k"), stored({.value = "holder", .ends_ms = now_ms + 700})}}});
+       .writes = {{reservation_key("k"), stored({.value = "holder", .ends_ms = now_ms + 700})}}});
   Store copy;
   source.begin_snapshot();
   for (Bytes chunk; source.next_snapshot_piece(chunk, 1 << 20);) {
@@ -577,9 +577,9 @@ BOOST_AUTO_TEST_CASE(a_store_reports_the_turns_that_it_has_got_from_a_snapshot) 
   }
   std::vector<ChangeBatch> batches;
   copy.take_changes(batches);
-  BOOST_REQUIRE(batches.size() == 1U && batches[0].turns.size() == 1U);
-  BOOST_TEST(batches[0].turns[0].key == "k");
-  BOOST_TEST(batches[0].turns[0].lives_ms == 700U);
+  BOOST_REQUIRE(batches.size() == 1U && batches[0].reservations.size() == 1U);
+  BOOST_TEST(batches[0].reservations[0].key == "k");
+  BOOST_TEST(batches[0].reservations[0].lives_ms == 700U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -11,12 +11,12 @@ namespace kv::host {
 void KeyReservations::take_from(std::vector<ChangeBatch>& batches, Instant now) {
   bool has_reservations = false;
   for (ChangeBatch& batch : batches) {
-    for (TurnChange& change : std::exchange(batch.turns, {})) {
+    for (ReservationChange& change : std::exchange(batch.reservations, {})) {
       Reservation& reservation = reservations_[std::move(change.key)];
       if (reservation.holder != change.holder) {
         reservation = {.holder = change.holder, .since = now, .until = {}};
       }
-      reservation.until = now + std::chrono::milliseconds{std::min(change.lives_ms, long_turn_ms)};
+      reservation.until = now + std::chrono::milliseconds{std::min(change.lives_ms, long_reservation_ms)};
       has_reservations = true;
     }
   }

@@ -1,6 +1,5 @@
 // Remembers which keys scripts have reserved. A client's script that repeatedly conflicts with
-// other writes reserves its keys, so that it can finish. common/kv/program.h calls such a
-// reservation a "turn", which is unrelated to a turn of the host's loop.
+// other writes reserves its keys, so that it can finish. See common/kv/program.h.
 //
 // If a newer program (a command made of Redis or memcached requests) touches a reserved key, the
 // store refuses it, and the front door (the code behind the client ports) sends that program again.
