@@ -31,10 +31,10 @@ class ElectionTimer {
     heard_at_ = now;
     succeed_at_ = never;
   }
-  /// The leader's process has ended. This proposer starts a ballot at `turn`, unless a leader is
-  /// heard.
-  void succeed_at(Instant turn) { succeed_at_ = turn; }
-  bool has_turn() const { return succeed_at_ != never; }
+  /// The leader's process has ended, and this proposer's rank among the successors gives it the
+  /// time `at`. It starts a ballot then, unless a leader is heard.
+  void succeed_at(Instant at) { succeed_at_ = at; }
+  bool has_rank() const { return succeed_at_ != never; }
   /// A leader says that all slots up to here are chosen.
   void heard_chosen(Slot slot) { chosen_ = std::max(chosen_, slot); }
   /// The timeout is 0 until restart().

@@ -65,8 +65,8 @@ void PaxosReplica::dispatch(Instant now, NodeId from, ByteView message) {
     return dispatch_accept(now, message);
   }
   const Parts receivers = receivers_of(message, from == self_);
-  if (receivers.home) {
-    receive_at_home(now, from, message);
+  if (receivers.host_part) {
+    receive_in_host_part(now, from, message);
   }
   if (kind_of(message) == Kind::progress && diverged_) {
     return;  // all roles must be silent at once
@@ -106,7 +106,7 @@ void PaxosReplica::dispatch_accept(Instant now, ByteView message) {
   learner_->report(output_);
 }
 
-void PaxosReplica::receive_at_home(Instant now, NodeId from, ByteView message) {
+void PaxosReplica::receive_in_host_part(Instant now, NodeId from, ByteView message) {
   if (const auto heartbeat = unpack<Heartbeat>(message)) {
     frontend_.on_leader(now, heartbeat->ballot);
     gauges_.chosen = std::max(gauges_.chosen, heartbeat->chosen);

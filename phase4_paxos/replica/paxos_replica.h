@@ -181,7 +181,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
 
   void dispatch(Instant now, NodeId from, ByteView message);
   void dispatch_accept(Instant now, ByteView message);
-  void receive_at_home(Instant now, NodeId from, ByteView message);
+  void receive_in_host_part(Instant now, NodeId from, ByteView message);
   void on_progress(const Progress& progress);
   void dispatch_local(Instant now);
   void begin_voting(Instant now, Voted voted);

@@ -1,4 +1,4 @@
-// The reads that a learner may answer, and that wait for their turn: see PacedReader.
+// The reads that a learner may answer, and that wait for a later turn: see PacedReader.
 #pragma once
 
 #include <cstddef>

@@ -506,7 +506,7 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
 /// when it would have ended.
 void Proposer::on_replica_busy(Instant now) {
   on_learner_busy(now);
-  if (!election_.has_turn()) {
+  if (!election_.has_rank()) {
     election_.heard_leader(now);
   }
 }
@@ -514,7 +514,7 @@ void Proposer::on_replica_busy(Instant now) {
 /// That node's process seems to have ended. If it leads after all, the acceptors that still hear it
 /// refuse the Prepare. A lease must be waited out in any case.
 void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
-  if (stage_ != Stage::following || node.value != leader_.node || election_.has_turn() ||
+  if (stage_ != Stage::following || node.value != leader_.node || election_.has_rank() ||
       is_leaderless() || options_.reads == ReadsBy::lease) {
     return;
   }

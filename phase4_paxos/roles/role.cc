@@ -14,10 +14,10 @@ bool is_local(Kind kind) {
 Parts row_of(Kind kind) {
   switch (kind) {
     case Kind::accept:  // the acceptor passes it to the learner when it is recorded
-      return {.home = true, .proposer = true, .acceptor = true};
+      return {.host_part = true, .proposer = true, .acceptor = true};
     case Kind::heartbeat:
     case Kind::link_signal:
-      return {.home = true, .proposer = true, .acceptor = true, .learner = true};
+      return {.host_part = true, .proposer = true, .acceptor = true, .learner = true};
     case Kind::applied:
     case Kind::prepare:
     case Kind::recover_ask:
@@ -51,7 +51,7 @@ Parts row_of(Kind kind) {
     case Kind::verdict:
       return {.learner = true};
     case Kind::voters_changed:
-      return {.home = true, .proposer = true};
+      return {.host_part = true, .proposer = true};
     case Kind::read_at:
     case Kind::handshake:
     case Kind::join_request:
@@ -60,10 +60,10 @@ Parts row_of(Kind kind) {
     case Kind::learner_reset:
     case Kind::read_done:
     case Kind::change_told:
-      return {.home = true};
+      return {.host_part = true};
     case Kind::booted:
     case Kind::progress:
-      return {.home = true, .proposer = true, .acceptor = true};
+      return {.host_part = true, .proposer = true, .acceptor = true};
     case Kind::disk_record:
     case Kind::promised:
     case Kind::head:

@@ -43,10 +43,10 @@ constexpr std::size_t index_of(Part part) {
   return static_cast<std::size_t>(part);
 }
 
-/// A set of a replica's parts. `home` is the part on the host's thread: the frontend, the boot
-/// numbers and the disk identity.
+/// A set of a replica's parts. The host part always runs on the host's thread: it has the frontend,
+/// the boot numbers and the disk identity.
 struct Parts {
-  bool home = false;
+  bool host_part = false;
   bool proposer = false;
   bool acceptor = false;
   bool learner = false;

@@ -42,8 +42,8 @@ void RolesApart::receive(Instant now, NodeId from, ByteView message, Effects& ou
   if (stopped() || is_too_early_for(from, message)) {
     return;
   }
-  if (const Letter for_home = hand_to_roles(from, Bytes{message}); for_home.message) {
-    PaxosReplica::receive(now, from, *for_home.message, out);
+  if (const Letter for_host = hand_to_roles(from, Bytes{message}); for_host.message) {
+    PaxosReplica::receive(now, from, *for_host.message, out);
     settle();
   }
 }
@@ -62,7 +62,7 @@ std::optional<Footprint> RolesApart::footprint() const {
   return footprint;
 }
 
-/// Returns the letter for the home part of the replica; without a message if there is none.
+/// Returns the letter for the host part of the replica; without a message if there is none.
 RolesApart::Letter RolesApart::hand_to_roles(NodeId from, Bytes bytes) {
   const auto shared = std::make_shared<const Bytes>(std::move(bytes));
   const ByteView message = *shared;
@@ -88,18 +88,18 @@ RolesApart::Letter RolesApart::hand_to_roles(NodeId from, Bytes bytes) {
     const bool about_leader = kind_of(*letter.message) == Kind::heartbeat;
     deliver(Part::proposer, letter, about_leader ? WakePolicy::later : WakePolicy::now);
   }
-  return receivers.home ? letter : Letter{};
+  return receivers.host_part ? letter : Letter{};
 }
 
 void RolesApart::deliver_local(RoleOutput& output) {
   while (auto message = output.next_local()) {
-    if (Letter for_home = hand_to_roles(self(), std::move(*message)); for_home.message) {
-      deliver_home(std::move(for_home));
+    if (Letter for_host = hand_to_roles(self(), std::move(*message)); for_host.message) {
+      deliver_to_host_part(std::move(for_host));
     }
   }
 }
 
-/// After each call of the home part: new roles leave it, and get the messages for them.
+/// After each call of the host part: new roles leave it, and get the messages for them.
 void RolesApart::settle() {
   for (const Part part : parts) {
     if (stopped()) {
@@ -108,7 +108,7 @@ void RolesApart::settle() {
       begin(part, *role);
     }
   }
-  for (Bytes& message : std::exchange(sent_from_home_, {})) {
+  for (Bytes& message : std::exchange(sent_by_host_part_, {})) {
     hand_to_roles(self(), std::move(message));
   }
 }
@@ -124,7 +124,7 @@ void RolesApart::tick(Instant now, Effects& out) {
   const std::size_t earlier_answers = out.answers.size();
   collect(now, out);
   filter_views(earlier_answers, out);
-  for (const Letter& letter : take_home_letters()) {
+  for (const Letter& letter : take_host_letters()) {
     PaxosReplica::receive(now, letter.from, *letter.message, out);
   }
   PaxosReplica::tick(now, out);

@@ -1,7 +1,7 @@
 // A replica whose roles run separately. Each has its own mailbox, receives messages of the others
 // late, and can crash and restart while the others continue.
 //
-// The home part belongs to the host's thread: the frontend, the boot numbers and the disk identity.
+// The host part belongs to the host's thread: the frontend, the boot numbers and the disk identity.
 // It creates each role from what is durable, and hands it over at the end of that call. Messages
 // between roles go directly to their mailboxes.
 //
@@ -56,8 +56,8 @@ class RolesApart : public PaxosReplica {
   /// Delivers what a role sent to other parts of this replica. Call it from any role.
   void deliver_local(RoleOutput& output);
 
-  // For derived classes. deliver(), deliver_home() and runs() are called from any role, all others
-  // from the home part.
+  // For derived classes. deliver(), deliver_to_host_part() and runs() are called from any role, all
+  // others from the host part.
 
   /// Runs this role until end(), which also ends its mailbox.
   virtual void begin(Part part, Role& role) = 0;
@@ -65,9 +65,8 @@ class RolesApart : public PaxosReplica {
   /// Drops the message if the role is down. A full mailbox drops messages from other replicas, but
   /// never those from this one.
   virtual void deliver(Part part, Letter letter, WakePolicy wake_policy) = 0;
-  /// Delivers a message to the home part.
-  virtual void deliver_home(Letter letter) = 0;
-  virtual std::vector<Letter> take_home_letters() = 0;
+  virtual void deliver_to_host_part(Letter letter) = 0;
+  virtual std::vector<Letter> take_host_letters() = 0;
   /// Appends the effects that the roles produced since the last call.
   virtual void collect(Instant now, Effects& out) = 0;
   /// When there may be effects to collect.
@@ -77,11 +76,11 @@ class RolesApart : public PaxosReplica {
   virtual std::size_t unread_value_bytes(Part /*part*/) const { return 0; }
 
  private:
-  void pass_on(Bytes message) override { sent_from_home_.push_back(std::move(message)); }
+  void pass_on(Bytes message) override { sent_by_host_part_.push_back(std::move(message)); }
   Letter hand_to_roles(NodeId from, Bytes bytes);
   void settle();
 
-  std::vector<Bytes> sent_from_home_;  // to roles that may be about to start
+  std::vector<Bytes> sent_by_host_part_;  // to roles that may be about to start
 };
 
 }  // namespace kv::paxos

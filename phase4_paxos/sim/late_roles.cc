@@ -34,16 +34,16 @@ void LateRoles::deliver(Part part, Letter letter, WakePolicy) {
   }
 }
 
-void LateRoles::deliver_home(Letter letter) {
-  home_letters_.push_back(std::move(letter));
+void LateRoles::deliver_to_host_part(Letter letter) {
+  host_letters_.push_back(std::move(letter));
 }
 
-std::vector<RolesApart::Letter> LateRoles::take_home_letters() {
-  const std::size_t count = random_.below(home_letters_.size() + 1);
-  const auto end = home_letters_.begin() + static_cast<std::ptrdiff_t>(count);
-  std::vector<Letter> taken{std::make_move_iterator(home_letters_.begin()),
+std::vector<RolesApart::Letter> LateRoles::take_host_letters() {
+  const std::size_t count = random_.below(host_letters_.size() + 1);
+  const auto end = host_letters_.begin() + static_cast<std::ptrdiff_t>(count);
+  std::vector<Letter> taken{std::make_move_iterator(host_letters_.begin()),
                             std::make_move_iterator(end)};
-  home_letters_.erase(home_letters_.begin(), end);
+  host_letters_.erase(host_letters_.begin(), end);
   return taken;
 }
 
@@ -80,7 +80,7 @@ void LateRoles::step(RunningRole& running, Instant now) {
 
 Instant LateRoles::collect_at() const {
   // Log lines don't count: whether the log wants them must change nothing.
-  if (!home_letters_.empty() || !outbox_.records.empty() || !outbox_.sends.empty()) {
+  if (!host_letters_.empty() || !outbox_.records.empty() || !outbox_.sends.empty()) {
     return again_at_;
   }
   Instant at = never;

@@ -26,8 +26,8 @@ class LateRoles : public RolesApart {
   void end(Part part) override;
   bool runs(Part part) const override { return of(part).role != nullptr; }
   void deliver(Part part, Letter letter, WakePolicy wake_policy) override;
-  void deliver_home(Letter letter) override;
-  std::vector<Letter> take_home_letters() override;
+  void deliver_to_host_part(Letter letter) override;
+  std::vector<Letter> take_host_letters() override;
   void collect(Instant now, Effects& out) override;
   Instant collect_at() const override;
   bool leads() const override { return runs(Part::proposer) && proposer()->leading(); }
@@ -41,7 +41,7 @@ class LateRoles : public RolesApart {
   RoleOutput output_;
   Effects outbox_;
   std::array<RunningRole, parts.size()> roles_;
-  std::deque<Letter> home_letters_;
+  std::deque<Letter> host_letters_;
   Instant again_at_{};  // when some role has work left
 };
 

@@ -317,14 +317,14 @@ void RoleThreads::deliver(Part part, Letter letter, WakePolicy wake_policy) {
   of(part).deliver(std::move(letter), own, wake_policy);
 }
 
-void RoleThreads::deliver_home(Letter letter) {
-  const MutexLock lock{home_mutex_};
+void RoleThreads::deliver_to_host_part(Letter letter) {
+  const MutexLock lock{host_letters_mutex_};
   outbox_bytes_ += letter.message->size();
-  home_letters_.push_back(std::move(letter));
+  host_letters_.push_back(std::move(letter));
   has_effects_.store(true);
 }
 
-std::vector<RolesApart::Letter> RoleThreads::take_home_letters() {
+std::vector<RolesApart::Letter> RoleThreads::take_host_letters() {
   return std::exchange(collected_letters_, {});
 }
 
@@ -334,8 +334,8 @@ void RoleThreads::collect(Instant, Effects& out) {
     return;
   }
   {
-    const MutexLock lock{home_mutex_};
-    collected_letters_.swap(home_letters_);
+    const MutexLock lock{host_letters_mutex_};
+    collected_letters_.swap(host_letters_);
   }
   const MutexLock lock{outbox_mutex_};
   append(out, outbox_);

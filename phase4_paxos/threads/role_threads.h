@@ -57,8 +57,8 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   void end(Part part) override;
   bool runs(Part part) const override;
   void deliver(Part part, Letter letter, WakePolicy wake_policy) override;
-  void deliver_home(Letter letter) override;
-  std::vector<Letter> take_home_letters() override;
+  void deliver_to_host_part(Letter letter) override;
+  std::vector<Letter> take_host_letters() override;
   void collect(Instant now, Effects& out) override;
   Instant collect_at() const override;
   bool leads() const override { return leads_.load(std::memory_order_relaxed); }
@@ -76,9 +76,9 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   Mutex outbox_mutex_;                                   // locked before that of a mailbox
   Effects outbox_ QUINTET_GUARDED_BY(outbox_mutex_);
   std::atomic<std::size_t> outbox_bytes_{0};  // posted since the last collect()
-  Mutex home_mutex_;
-  std::vector<Letter> home_letters_ QUINTET_GUARDED_BY(home_mutex_);
-  std::vector<Letter> collected_letters_;  // only for the home part
+  Mutex host_letters_mutex_;
+  std::vector<Letter> host_letters_ QUINTET_GUARDED_BY(host_letters_mutex_);
+  std::vector<Letter> collected_letters_;  // only for the host part
   std::array<std::unique_ptr<RoleThread>, parts.size()> threads_;
 };
 
