@@ -60,6 +60,7 @@ void PaxosReplica::dispatch_local(Instant now) {
   }
 }
 
+/// Calls the receivers on this thread. RolesApart::hand_to_roles() serves those that run elsewhere.
 void PaxosReplica::dispatch(Instant now, NodeId from, ByteView message) {
   if (kind_of(message) == Kind::accept) {
     return dispatch_accept(now, message);

@@ -74,8 +74,8 @@ RolesApart::Letter RolesApart::hand_to_roles(NodeId from, Bytes bytes) {
     deliver(Part::acceptor, letter, can_wait ? WakePolicy::later : WakePolicy::now);
   }
   if (const auto accept = unpack_with_body<Accept>(message)) {
-    // The others only need to know who leads. So does the learner, if no acceptor records the
-    // value.
+    // The other parts need only the ballot and the chosen slot, and values must not fill a sleeping
+    // proposer's mailbox. The learner gets the value in a Written, unless the acceptor is down.
     letter.message = std::make_shared<const Bytes>(
         pack(Heartbeat{.ballot = accept->first.ballot, .chosen = accept->first.chosen}));
     receivers.learner = !runs(Part::acceptor);
