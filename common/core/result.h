@@ -2,12 +2,10 @@
 #pragma once
 
 #include <concepts>
-#include <cstdlib>
+#include <expected>
 #include <string>
 #include <system_error>
 #include <utility>
-
-#include <boost/system/result.hpp>
 
 #include "common/core/check.h"
 
@@ -18,25 +16,33 @@ struct Error {
   std::error_code code{};  // the system's error, if it caused this one
 };
 
-/// Boost calls this if our own bug reads the value of a failed Result.
-[[noreturn]] inline void throw_exception_from_error(const Error& /*error*/,
-                                                    const boost::source_location& /*place*/) {
-  check(false);
-  std::abort();
-}
-
 /// True if it has a value: `if (!opened) return opened.error();`. `Result<>` has no value, and
 /// `return {};` is its success.
 template <typename T = void>
-class [[nodiscard]] Result : public boost::system::result<T, Error> {
-  using Base = boost::system::result<T, Error>;
+class [[nodiscard]] Result : public std::expected<T, Error> {
+  using Base = std::expected<T, Error>;
 
  public:
-  // Not Boost's constructors: they refuse a value from which an Error can be made, like a string.
+  // Not the standard's constructors: they need std::unexpected around each Error.
   Result() = default;
-  Result(Error error) : Base(boost::system::in_place_error, std::move(error)) {}
+  Result(Error error) : Base(std::unexpect, std::move(error)) {}
   template <std::convertible_to<T> Value>
-  Result(Value value) : Base(boost::system::in_place_value, std::move(value)) {}
+  Result(Value value) : Base(std::in_place, std::move(value)) {}
+
+  /// A success has an empty Error.
+  Error error() const { return this->has_value() ? Error{} : Base::error(); }
+
+  // Reading the value of a failure stops the process. In std::expected, it is undefined.
+  template <typename Self>
+  decltype(auto) value(this Self&& self) {
+    check(self.has_value());
+    return std::forward<Self>(self).Base::operator*();
+  }
+  template <typename Self>
+  decltype(auto) operator*(this Self&& self) {
+    return std::forward<Self>(self).value();
+  }
+  auto* operator->(this auto&& self) { return &self.value(); }
 };
 
 }  // namespace kv

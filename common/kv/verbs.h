@@ -173,14 +173,12 @@ void for_each_argument(const auto& command, auto visit) {
   }
 }
 
-// This header is installed, and must compile as C++20. So it can't use string_view::contains().
 // clang-format off
 static_assert(std::ranges::all_of(verb_table, [](const VerbSpec& spec) {
   const VerbSpec::Line& line = spec.line;
   const auto capital = [](char letter) { return letter - 'a' + 'A'; };
   const bool has_line = std::ranges::equal(line.word, spec.name, {}, {}, capital) &&
-      !line.help.empty() && line.usage.find(": ") != std::string_view::npos &&
-      line.form().starts_with(line.word);
+      !line.help.empty() && line.usage.contains(": ") && line.form().starts_with(line.word);
   return has_one_key(spec.verb) || spec.verb == Verb::ping ? has_line : line.word.empty();
 }), "a verb of one key needs a line: its name in capitals, a help text and a usage");
 

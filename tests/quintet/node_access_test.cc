@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(a_node_asks_for_its_password_and_reloads_it) {
   BOOST_TEST(node.reload().has_value());
   BOOST_TEST((lets_in("new") && !lets_in("old")));
   node.close();
-  BOOST_TEST(node.reload().has_error());
+  BOOST_TEST(!node.reload().has_value());
 }
 
 BOOST_AUTO_TEST_CASE(a_node_with_peers_refuses_a_certificate_that_is_only_for_servers) {
@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(a_node_with_peers_refuses_a_certificate_that_is_only_for_se
   Node& node = world.open(options);
   certificates.signed_by("ours", "node", "serverAuth");
   const auto refused = node.reload();
-  BOOST_REQUIRE(refused.has_error());
+  BOOST_REQUIRE(!refused.has_value());
   BOOST_TEST(refused.error().message.contains("lacks client authentication"));
   certificates.signed_by("ours", "node", "serverAuth,clientAuth");
   BOOST_TEST(node.reload().has_value());

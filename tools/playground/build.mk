@@ -20,7 +20,7 @@ objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 # clang prefers the name wasm32-wasip1, but Debian 12 has its libraries under the old one.
 clang := clang++-22 --target=wasm32-wasi -Wno-deprecated
 compile := $(if $(shell command -v ccache),ccache) $(clang) -std=c++23 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
-  -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-field-initializers \
+  -DBOOST_NO_EXCEPTIONS -Wall -Wextra -Wno-missing-field-initializers \
   -I$(out)/one_thread -I. -isystem $(out)/include
 
 parts := $(addprefix tools/playground/page/,page.html page.css)

@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(a_wire_refuses_what_it_cannot_carry) {
   const Result<> too_long = LineCodec{Framing::datagram}.encode(put, request);
   BOOST_TEST((!too_long && too_long.error().code == std::errc::message_size));
   put.key = "two words";
-  BOOST_TEST(LineCodec{Framing::stream}.encode(put, request).has_error());
+  BOOST_TEST(!LineCodec{Framing::stream}.encode(put, request).has_value());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_anew_goes_on_in_the_old_file) {
   std::filesystem::create_directory(folder.file("a.log"));
   {
     const CapturedErrors errors{folder.file("errors")};
-    BOOST_TEST(log->reopen().has_error());
+    BOOST_TEST(!log->reopen().has_value());
     LogWriter{*log}.write(Level::info, "event=after");
     log->close();
   }

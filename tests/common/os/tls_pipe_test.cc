@@ -213,14 +213,14 @@ BOOST_AUTO_TEST_CASE(nothing_is_encrypted_before_the_handshake_or_after_a_failur
   Pair pair{files, files};
   Bytes out;
   BOOST_TEST(pair.server.encrypt({}, out).has_value());
-  BOOST_TEST(pair.server.encrypt("too early", out).has_error());
+  BOOST_TEST(!pair.server.encrypt("too early", out).has_value());
   BOOST_TEST(out.empty());
   BOOST_REQUIRE(pair.carry(1000));
   const Result<> damaged = pair.server.decrypt(Bytes(1000, 'x'), pair.server_heard);
-  BOOST_REQUIRE(damaged.has_error());
+  BOOST_REQUIRE(!damaged.has_value());
   BOOST_TEST(damaged.error().message.starts_with("TLS: "), damaged.error().message);
-  BOOST_TEST(pair.server.encrypt("too late", out).has_error());
-  BOOST_TEST(pair.client.decrypt(out, pair.client_heard).has_error());  // the alert
+  BOOST_TEST(!pair.server.encrypt("too late", out).has_value());
+  BOOST_TEST(!pair.client.decrypt(out, pair.client_heard).has_value());  // the alert
   BOOST_TEST(pair.client_heard.empty());
 }
 

@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(a_history_that_cannot_be_written_is_said_at_once) {
   plan.target = server.target();
   plan.history = "/nowhere/at/all";
   const auto load = connect_load(plan);
-  BOOST_REQUIRE(load.has_error());
+  BOOST_REQUIRE(!load.has_value());
   BOOST_TEST(load.error().message.contains("/nowhere/at/all"));
 }
 

@@ -155,7 +155,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_not_there_is_said_so) {
   plan.target = {Dialect::line, Transport::rpc, {{.host = "127.0.0.1", .port = port}}};
   plan.timeout = std::chrono::milliseconds{50};
   const auto load = connect_load(plan);
-  BOOST_REQUIRE(load.has_error());
+  BOOST_REQUIRE(!load.has_value());
   BOOST_TEST(load.error().message.contains("rpc://127.0.0.1:" + std::to_string(port)));
 }
 

@@ -319,7 +319,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_not_there_is_said_at_once) {
   Plan plan;
   plan.target = target;
   const auto load = connect_load(plan);
-  BOOST_REQUIRE(load.has_error());
+  BOOST_REQUIRE(!load.has_value());
   const std::string& why = load.error().message;
   BOOST_TEST(why.contains("refused"), why);
 }

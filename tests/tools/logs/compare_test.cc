@@ -300,11 +300,11 @@ BOOST_AUTO_TEST_CASE(the_table_prints_the_rounded_numbers_of_a_row) {
 
 BOOST_AUTO_TEST_CASE(comparing_a_missing_folder_or_a_folder_without_operations_is_an_error) {
   const auto nowhere = tools::read_groups({"/nowhere/at/all"});
-  BOOST_TEST(nowhere.has_error());
+  BOOST_TEST(!nowhere.has_value());
   BOOST_TEST(nowhere.error().message.contains("/nowhere/at/all"));
   Logs logs;
   logs.write("phase1_sockets/server-1.log", "no log line\n");
-  BOOST_TEST(tools::read_groups({logs.root()}).has_error());
+  BOOST_TEST(!tools::read_groups({logs.root()}).has_value());
 }
 
 BOOST_AUTO_TEST_CASE(lines_that_appear_in_both_a_rotated_log_and_its_copy_are_counted_once) {

@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(reading_a_missing_file_fails_with_a_message) {
   FileTally tally;
   const Result<> read = read_lines(
       "/nowhere", [](std::string_view) {}, tally);
-  BOOST_TEST(read.has_error());
+  BOOST_TEST(!read.has_value());
   BOOST_TEST(!read.error().message.empty());
 }
 

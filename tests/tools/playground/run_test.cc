@@ -33,7 +33,7 @@ std::unique_ptr<Run> run_of(std::string_view program, const std::string& scenari
 
 std::string refusal_of(std::string_view program, const std::string& scenario) {
   const Result<std::unique_ptr<Run>> run = Run::make(program, scenario, 1);
-  BOOST_TEST(run.has_error());
+  BOOST_TEST(!run.has_value());
   return run.error().message;
 }
 
