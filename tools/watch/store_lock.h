@@ -28,7 +28,7 @@ class StoreLock {
   StoreLock(StoreLock&&) noexcept;
   ~StoreLock();
 
-  /// Waits for its turn and for the lock. Replies ok, with the fencing token as its revision. Else
+  /// Waits in the queue and for the lock. Replies ok, with the fencing token as its revision. Else
   /// it leaves the queue, and replies bad_request, or why it has no lock by `until` or at the
   /// interruption. It tells `on_trouble` when the servers begin to fail.
   Reply take(Instant until, const std::function<void(const std::string& why)>& on_trouble = {},
