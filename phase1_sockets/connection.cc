@@ -22,7 +22,7 @@ void Connection::on_event(evutil_socket_t, short what, void* self) {
 }
 
 void Connection::serve() {
-  requests_left_ = home_.limits.requests_per_turn;
+  requests_left_ = shared_.limits.requests_per_turn;
   has_executed_ = false;
   stream_.begin_turn(/*is_trusted=*/!needs_auth_);
   if (!closer_.is_open() || is_output_full()) [[unlikely]] {
@@ -71,7 +71,7 @@ void Connection::serve_without_executing() {
   if (closer_.is_flushing()) {
     stream_.discard_input();
   } else if (may_read_ahead()) {
-    stream_.receive_ahead(home_.read_ahead_budget, *this);
+    stream_.receive_ahead(shared_.read_ahead_budget, *this);
   }
   end_turn(stream_.output());
 }
@@ -99,7 +99,7 @@ void Connection::plan_next_turn() {
   if (has_work() || (may_read_ahead() && (ahead == nullptr || ahead->wants_turn()))) {
     context_.loop->again(*this);  // the other connections get their turns first
   }
-  if (const std::size_t limit = home_.limits.output_bytes_max; stream_.unsent_bytes() < limit) {
+  if (const std::size_t limit = shared_.limits.output_bytes_max; stream_.unsent_bytes() < limit) {
     on_output_space(limit - stream_.unsent_bytes());
   }
   publish_output_size();
@@ -109,7 +109,7 @@ void Connection::plan_next_turn() {
 /// The event loop calls this when the connection has asked for another turn.
 void Connection::again() {
   if (closer_.is_closed()) {
-    return home_.remove(*this);  // its last reply has come
+    return shared_.remove(*this);  // its last reply has come
   }
   serve();
 }
@@ -189,8 +189,8 @@ void Connection::send_without_turn() {
 
 // --- the beginning and the end -------------------------------------------------------------------
 
-Connection::Connection(ConnectionHome& home, ClientSocket client)
-    : home_(home), context_(home.context), stream_(home.context, std::move(client)) {
+Connection::Connection(SharedByConnections& shared, ClientSocket client)
+    : shared_(shared), context_(shared.context), stream_(shared.context, std::move(client)) {
   // One event reports input, free space for output, and the client's FIN. It is edge-triggered
   // (EV_ET): it reports each change once, so we register it only once.
   constexpr short all = EV_READ | EV_WRITE | EV_CLOSED | EV_ET | EV_PERSIST;
@@ -230,7 +230,7 @@ void Connection::close(std::string_view why) {
   timeouts_.stop();
   context_.loop->forget(*this);
   if (unanswered() == 0) {
-    home_.remove(*this);
+    shared_.remove(*this);
   }
 }
 

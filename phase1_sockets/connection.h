@@ -32,7 +32,7 @@ class TcpShare;
 class Connection : public ConnectionControl,
                    public boost::intrusive::list_base_hook<boost::intrusive::tag<TcpShare>> {
  public:
-  Connection(ConnectionHome& home, ClientSocket client);
+  Connection(SharedByConnections& shared, ClientSocket client);
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
   ~Connection() override;
@@ -56,11 +56,11 @@ class Connection : public ConnectionControl,
   /// Asks for a call of feed() as soon as the output budget allows it, even without input.
   void schedule_feed();
   std::size_t output_bytes_max() const {
-    return needs_auth_ ? TcpLimits::output_before_auth_bytes_max : home_.limits.output_bytes_max;
+    return needs_auth_ ? TcpLimits::output_before_auth_bytes_max : shared_.limits.output_bytes_max;
   }
   LoggedClient logged_client() const { return stream_.logged_client(); }
 
-  ConnectionHome& home_;
+  SharedByConnections& shared_;
   LoopContext& context_;
   OutputBudget budget_;
   std::size_t requests_left_ = 0;  // how many more requests this turn may execute

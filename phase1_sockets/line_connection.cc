@@ -87,10 +87,10 @@ void LineConnection::served(std::span<const PlainRequest> requests) {
 // An idle connection takes under 1 KiB, including libevent's data and the text of the address.
 static_assert(sizeof(LineConnection) <= 640);
 
-LineConnection::LineConnection(ConnectionHome& home, ClientSocket client)
-    : Connection(home, std::move(client)), conversation_(home.limits.output_bytes_max) {
-  if (home.line_password) {
-    conversation_.ask_for_password(home.line_password);
+LineConnection::LineConnection(SharedByConnections& shared, ClientSocket client)
+    : Connection(shared, std::move(client)), conversation_(shared.limits.output_bytes_max) {
+  if (shared.line_password) {
+    conversation_.ask_for_password(shared.line_password);
     needs_auth_ = true;
   }
 }

@@ -14,9 +14,9 @@ namespace kv::sockets {
 
 class LineConnection final : public Connection, private dialects::LineOwner {
  public:
-  LineConnection(ConnectionHome& home, ClientSocket client);
-  static std::unique_ptr<Connection> make(ConnectionHome& home, ClientSocket client) {
-    return std::make_unique<LineConnection>(home, std::move(client));
+  LineConnection(SharedByConnections& shared, ClientSocket client);
+  static std::unique_ptr<Connection> make(SharedByConnections& shared, ClientSocket client) {
+    return std::make_unique<LineConnection>(shared, std::move(client));
   }
 
   void deliver(std::uint64_t number, const Reply& reply, ReplySpace space) override;

@@ -59,7 +59,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   explicit EmbeddedServer(const Options& options) : options_(options) {}
 
   /// In a forked child, a thread that no longer exists may hold any mutex. So ask this first.
-  bool is_forked() const { return !home_.is_this(); }
+  bool is_forked() const { return !creator_.is_this(); }
   kv::Result<> start_server();
   void stop_server();
   void submit(const Request& request, Done done);
@@ -74,7 +74,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   void call(const std::function<void()>& callback) const;
 
   const Options options_;
-  const kv::host::HomeProcess home_;
+  const kv::host::CreatorProcess creator_;
   std::shared_ptr<EmbeddedServer> forked_self_;  // so that a child never destroys its copy
   std::atomic<bool> is_closed_{false};
   bool has_started_ = false;  // only for the callback thread

@@ -8,14 +8,14 @@ if [ $# -ne 0 ] || [ "$(id -u)" -ne 0 ] || ! command -v micromamba >/dev/null; t
   exit 2
 fi
 umask 022 # all users need these files, whatever root's own mask is
-home=/opt/quintet-toolchain
+prefix=/opt/quintet-toolchain
 machine=$(uname -m)
 
 create() {
   folder=$1
   shift
-  [ ! -d "$home/$folder/bin" ] || return 0
-  micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$home/$folder" "$@"
+  [ ! -d "$prefix/$folder/bin" ] || return 0
+  micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$prefix/$folder" "$@"
 }
 
 # Every program will load libraries from the compiler's folder. CMake and Node.js get another folder, so that their
@@ -25,11 +25,11 @@ create tools cmake=4.4 nodejs=26
 micromamba clean --yes --quiet --all
 
 for name in gcc cc g++ c++; do
-  printf '#!/bin/sh\nexec %s --sysroot=/ "$@"\n' "$home/gcc/bin/$machine-conda-linux-gnu-$name" |
+  printf '#!/bin/sh\nexec %s --sysroot=/ "$@"\n' "$prefix/gcc/bin/$machine-conda-linux-gnu-$name" |
     install /dev/stdin "/usr/local/bin/$name"
 done
 for name in cmake ctest cpack node npm; do
-  ln -sf "$home/tools/bin/$name" /usr/local/bin/
+  ln -sf "$prefix/tools/bin/$name" /usr/local/bin/
 done
-echo "$home/gcc/lib" >/etc/ld.so.conf.d/00-quintet-toolchain.conf
+echo "$prefix/gcc/lib" >/etc/ld.so.conf.d/00-quintet-toolchain.conf
 ldconfig

@@ -257,7 +257,7 @@ struct Log::Queue {
 
   std::shared_ptr<spdlog::details::thread_pool> pool;  // its destructor empties the ring
   std::shared_ptr<spdlog::async_logger> logger;
-  HomeProcess home;
+  CreatorProcess creator;
 };
 
 /// The lines of all writers, in one order. Thread-safe.
@@ -337,7 +337,7 @@ void Log::close() {
   if (!queue_) {
     return;
   }
-  if (!queue_->home.is_this()) {  // a forked child lacks the thread
+  if (!queue_->creator.is_this()) {  // a forked child lacks the thread
     sink_->abandoned = queue_.release();
     return;
   }
@@ -382,7 +382,7 @@ void Log::hand_over(char* batch, std::size_t bytes, std::uint64_t lines) {
   Sink& sink = *sink_;
   const bool bytes_fit = sink.bytes_pending.fetch_add(bytes) + bytes <= options_.pending_bytes_max;
   const bool one_more_fits = sink.batches_pending.fetch_add(1) < pending_batches_max;
-  if (!bytes_fit || !one_more_fits || !queue_->home.is_this()) {
+  if (!bytes_fit || !one_more_fits || !queue_->creator.is_this()) {
     sink.bytes_pending -= bytes;
     --sink.batches_pending;
     sink.count_dropped(lines);

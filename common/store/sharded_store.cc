@@ -130,9 +130,9 @@ class ShardedStore::ShardSet {
 /// While it lives, the stores continue the revisions of all shards, if there is a feed.
 class ShardedStore::InOrder {
  public:
-  InOrder(ShardedStore& home, std::span<Store* const> stores) : home_(home), stores_(stores) {
-    if (home.feed_ != nullptr) [[unlikely]] {
-      lock_ = std::unique_lock<std::mutex>{home.order_};
+  InOrder(ShardedStore& sharded, std::span<Store* const> stores) : sharded_(sharded), stores_(stores) {
+    if (sharded.feed_ != nullptr) [[unlikely]] {
+      lock_ = std::unique_lock<std::mutex>{sharded.order_};
       align();
     }
   }
@@ -141,8 +141,8 @@ class ShardedStore::InOrder {
   ~InOrder() {
     if (lock_) [[unlikely]] {
       align();
-      home_.recorder_->take(home_.batches_);
-      home_.feed_->add(home_.batches_);
+      sharded_.recorder_->take(sharded_.batches_);
+      sharded_.feed_->add(sharded_.batches_);
     }
   }
 
@@ -152,15 +152,15 @@ class ShardedStore::InOrder {
       return;
     }
     for (const Store* store : stores_) {
-      home_.revision_ = std::max(home_.revision_, store->revision());
+      sharded_.revision_ = std::max(sharded_.revision_, store->revision());
     }
     for (Store* store : stores_) {
-      store->raise_revision_to(home_.revision_);
+      store->raise_revision_to(sharded_.revision_);
     }
   }
 
  private:
-  ShardedStore& home_;
+  ShardedStore& sharded_;
   const std::span<Store* const> stores_;
   std::unique_lock<std::mutex> lock_;
 };
@@ -168,15 +168,15 @@ class ShardedStore::InOrder {
 /// The shards of one command, while it has their locks. Clang can't follow a set of locks.
 class ShardedStore::Locked final : public Items {
  public:
-  explicit Locked(ShardedStore& home) : home_(home) {}
-  Locked(ShardedStore& home, const ShardSet& wanted) : home_(home) { lock(wanted); }
+  explicit Locked(ShardedStore& sharded) : sharded_(sharded) {}
+  Locked(ShardedStore& sharded, const ShardSet& wanted) : sharded_(sharded) { lock(wanted); }
 
   /// It must hold no lock yet.
   void lock(const ShardSet& wanted) QUINTET_LOCKS_UNCHECKED {
     has_ = wanted;
     wanted.visit([this](std::size_t number) QUINTET_LOCKS_UNCHECKED {
-      Shard& shard = *home_.shards_[number];  // always in the same order, so no deadlock
-      const bool has_waited = home_.lock_or_wait(shard.mutex);
+      Shard& shard = *sharded_.shards_[number];  // always in the same order, so no deadlock
+      const bool has_waited = sharded_.lock_or_wait(shard.mutex);
       locks_.emplace_back(shard.mutex, std::adopt_lock);
       stores_.push_back(&shard.store);
       waited_[number] = has_waited;
@@ -196,8 +196,8 @@ class ShardedStore::Locked final : public Items {
     ShardSet wanted;
     bool needs_all = false;
     const auto add = [&](ByteView key) {
-      const HashedKey own = home_.hashed(key);
-      wanted.add(home_.number_of(own));
+      const HashedKey own = sharded_.hashed(key);
+      wanted.add(sharded_.number_of(own));
       needs_all = needs_all || key.empty();
       const bool is_in_request = request.dialect != Dialect::memcache && !is_marked(key);
       if (is_in_request && named_.size() < named_.capacity()) {
@@ -215,8 +215,8 @@ class ShardedStore::Locked final : public Items {
   }
   /// Passes each lock to the store's observer, if it has one.
   void report_locks() const {
-    if (home_.lock_observer_) [[unlikely]] {
-      has_.visit([this](std::size_t number) { home_.report_lock(number, waited_.test(number)); });
+    if (sharded_.lock_observer_) [[unlikely]] {
+      has_.visit([this](std::size_t number) { sharded_.report_lock(number, waited_.test(number)); });
     }
   }
 
@@ -226,8 +226,8 @@ class ShardedStore::Locked final : public Items {
   /// The same without a look at the clock.
   Basis basis_at(StoreTime time, const Stamp& stamp) const {
     Basis all{.now_ms = time.now_ms(),
-              .used_bytes = home_.used_bytes_,
-              .memory_max = home_.memory_max_,
+              .used_bytes = sharded_.used_bytes_,
+              .memory_max = sharded_.memory_max_,
               .ahead_ms = time.ahead_ms()};
     for (const Store* store : stores_) {
       const Basis one = store->basis_at(all.now_ms, stamp);
@@ -247,20 +247,20 @@ class ShardedStore::Locked final : public Items {
     const bool is_next = found_named_ < named_.size() &&
                          named_[found_named_].key.data() == key.data() &&
                          named_[found_named_].key.size() == key.size();
-    const HashedKey own{key, is_next ? named_[found_named_++].hash : home_.hashed(key).hash};
-    return store_at(home_.number_of(own)).find_hashed(own);
+    const HashedKey own{key, is_next ? named_[found_named_++].hash : sharded_.hashed(key).hash};
+    return store_at(sharded_.number_of(own)).find_hashed(own);
   }
 
   void prefetch(std::span<const ByteView> keys) override {
-    if (!home_.is_worth_prefetching(*stores_.front())) {
+    if (!sharded_.is_worth_prefetching(*stores_.front())) {
       return;
     }
     boost::container::static_vector<const EntryTable*, prefetched_keys_max> tables;
     boost::container::static_vector<HashedKey, prefetched_keys_max> hashed;
     for (const ByteView key : keys) {
       if (!key.empty() && !is_marked(key) && key.size() <= key_bytes_max) {  // its own stored key
-        hashed.push_back(home_.hashed(key));
-        tables.push_back(&store_at(home_.number_of(hashed.back())).table());
+        hashed.push_back(sharded_.hashed(key));
+        tables.push_back(&store_at(sharded_.number_of(hashed.back())).table());
       }
     }
     EntryTable::expect_in({tables.data(), tables.size()}, {hashed.data(), hashed.size()});
@@ -291,39 +291,39 @@ class ShardedStore::Locked final : public Items {
       const Totals one = store->totals();
       Totals::each_number([](std::uint64_t& all, std::uint64_t more) { all += more; }, sum, one);
     }
-    sum.memory_bytes += home_.own_bytes();
+    sum.memory_bytes += sharded_.own_bytes();
     return sum;
   }
 
   std::span<Store* const> stores() const { return {stores_.data(), stores_.size()}; }
 
   void commit(Changes changes, InOrder& order) {
-    if (home_.feed_ != nullptr) {
-      home_.recorder_->add(changes, *this);
+    if (sharded_.feed_ != nullptr) {
+      sharded_.recorder_->add(changes, *this);
     }
     std::vector<Changes::Write> writes = std::exchange(changes.writes, {});
-    std::vector<std::pair<Store*, std::size_t>> homes;  // of each write, with its index
-    homes.reserve(writes.size());
+    std::vector<std::pair<Store*, std::size_t>> placed;  // the store and the index of each write
+    placed.reserve(writes.size());
     for (std::size_t i = 0; i < writes.size(); ++i) {
-      homes.emplace_back(&store_of(writes[i].key), i);
+      placed.emplace_back(&store_of(writes[i].key), i);
     }
-    std::ranges::sort(homes);
+    std::ranges::sort(placed);
     // Only the shards with writes need the changes, unless those are about all keys.
     const bool is_wide = changes.flushed != 0 || changes.erases_expired || changes.settles_time;
     Stores changed = is_wide || writes.empty() ? stores_ : Stores{};
-    for (const auto& [store, index] : homes) {
+    for (const auto& [store, index] : placed) {
       if (!is_wide && (changed.empty() || changed.back() != store)) {
         changed.push_back(store);
       }
     }
-    const auto writes_of = [&homes](Store* store) {
-      const auto home_of = &std::pair<Store*, std::size_t>::first;
-      return std::span{std::ranges::lower_bound(homes, store, {}, home_of),
-                       std::ranges::upper_bound(homes, store, {}, home_of)};
+    const auto writes_of = [&placed](Store* store) {
+      const auto by_store = &std::pair<Store*, std::size_t>::first;
+      return std::span{std::ranges::lower_bound(placed, store, {}, by_store),
+                       std::ranges::upper_bound(placed, store, {}, by_store)};
     };
     const std::uint64_t before = used_bytes_of(changed);
     for (Store* store : changed) {
-      for (const auto& [home, index] : writes_of(store)) {
+      for (const auto& [same_store, index] : writes_of(store)) {
         changes.writes.push_back(std::move(writes[index]));
       }
       store->commit(changes);
@@ -337,7 +337,7 @@ class ShardedStore::Locked final : public Items {
         order.align();
       }
     }
-    home_.used_bytes_ += used_bytes_of(changed) - before;
+    sharded_.used_bytes_ += used_bytes_of(changed) - before;
   }
 
  private:
@@ -379,13 +379,13 @@ class ShardedStore::Locked final : public Items {
     return bytes;
   }
 
-  Store& store_of(ByteView key) const { return store_at(home_.number_of(owner_of(key))); }
+  Store& store_of(ByteView key) const { return store_at(sharded_.number_of(owner_of(key))); }
   Store& store_at(std::size_t number) const QUINTET_LOCKS_UNCHECKED {
     check(has_.has(number));
-    return home_.shards_[number]->store;
+    return sharded_.shards_[number]->store;
   }
 
-  ShardedStore& home_;
+  ShardedStore& sharded_;
   ShardSet has_;
   std::bitset<shards_max> waited_;
   boost::container::static_vector<std::unique_lock<std::mutex>, shards_max> locks_;

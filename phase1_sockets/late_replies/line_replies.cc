@@ -16,21 +16,21 @@ void LineConnection::on_reply(std::uint64_t number, const Reply& reply) {
   if (context_.loop->is_here() && output_ != nullptr) {
     return answer(number, reply, *output_);
   }
-  on_late_reply(number, reply, budget_.space_for(reply, home_.limits));
+  on_late_reply(number, reply, budget_.space_for(reply, shared_.limits));
 }
 
 void LineConnection::on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space) {
   if (context_.loop->is_here()) {
     if (conversation_.queue().needs_replies_in_order()) {
-      home_.late_replies.deliver();  // another thread may have given earlier replies
+      shared_.late_replies.deliver();  // another thread may have given earlier replies
     }
     return answer_late(number, space == ReplySpace::none ? Reply{} : reply, space);
   }
   if (space == ReplySpace::none) {
-    return home_.late_replies.hand_over(*this, number, {}, space);
+    return shared_.late_replies.hand_over(*this, number, {}, space);
   }
   budget_.begin_transit(reply.value.size());
-  home_.late_replies.hand_over(*this, number, reply, space);
+  shared_.late_replies.hand_over(*this, number, reply, space);
 }
 
 void LineConnection::deliver(std::uint64_t number, const Reply& reply, ReplySpace space) {
@@ -70,7 +70,7 @@ void LineConnection::submit_again(std::uint64_t number, Command& command,
     });
   } else {
     context_.service.gather(command, [this, number](const Reply& reply) {
-      on_late_reply(number, reply, budget_.space_for(reply, home_.limits));
+      on_late_reply(number, reply, budget_.space_for(reply, shared_.limits));
     });
   }
 }

@@ -42,7 +42,7 @@ struct TcpLimits {
 class ReadAheadBudget;
 
 /// The connections of one loop share this.
-struct ConnectionHome {
+struct SharedByConnections {
   LoopContext& context;
   const TcpLimits limits;
   /// The memory of each ReadAhead, in all loops of the server.

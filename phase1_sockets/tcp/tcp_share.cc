@@ -10,7 +10,7 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
                    dialects::PasswordCheck line_password)
     : context_(context),
       occupancy_(occupancy),
-      home_{.context = context,
+      shared_{.context = context,
             .limits = limits,
             .read_ahead_budget = occupancy.read_ahead_budget,
             .remove = [this](Connection& connection) { remove(connection); },
@@ -23,7 +23,7 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
 TcpShare::~TcpShare() {
   drained_ = nullptr;
   end_all();
-  home_.late_replies.deliver();
+  shared_.late_replies.deliver();
   connections_.clear_and_dispose([](Connection* last) {
     check(last->unanswered() == 0);
     delete last;
@@ -47,9 +47,9 @@ void TcpShare::start_serving(Accepted& accepted) {
                       .peer = host::to_text(accepted.peer),
                       .id = occupancy_.last_id.fetch_add(1, std::memory_order_relaxed) + 1,
                       .tls = accepted.tls};
-  Connection* const connection = accepted.make_connection(home_, std::move(client)).release();
+  Connection* const connection = accepted.make_connection(shared_, std::move(client)).release();
   connections_.push_back(*connection);
-  check_.arm(home_.limits.check_interval);
+  check_.arm(shared_.limits.check_interval);
   if (accepted.refusal) {
     return connection->refuse(*accepted.refusal);
   }
@@ -81,10 +81,10 @@ void TcpShare::for_each(const std::function<void(Connection&)>& step) {
 
 void TcpShare::check_clients() {
   for_each([this](Connection& connection) {
-    connection.closer().check_client(home_.limits.silence_max);
+    connection.closer().check_client(shared_.limits.silence_max);
   });
   if (!connections_.empty()) {
-    check_.arm(draining_ ? Duration{host::stop_check_interval} : home_.limits.check_interval);
+    check_.arm(draining_ ? Duration{host::stop_check_interval} : shared_.limits.check_interval);
   }
 }
 

@@ -13,7 +13,7 @@
 namespace kv::sockets {
 
 /// Creates the connection for an accepted client, and so chooses its protocol.
-using MakeConnection = std::function<std::unique_ptr<Connection>(ConnectionHome&, ClientSocket)>;
+using MakeConnection = std::function<std::unique_ptr<Connection>(SharedByConnections&, ClientSocket)>;
 
 /// Use it from the loop's thread. Only adopt() allows any thread.
 class TcpShare {
@@ -55,7 +55,7 @@ class TcpShare {
 
   LoopContext& context_;
   Occupancy& occupancy_;
-  ConnectionHome home_;
+  SharedByConnections shared_;
   Connections connections_;
   host::Inbox<Accepted> arrivals_;
   host::Alarm check_;  // it is armed while there are connections

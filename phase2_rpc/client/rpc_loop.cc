@@ -23,7 +23,7 @@ struct RpcLoop::Impl {
   // Keeps the loop running while there is nothing to do.
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work;
   OwnedThread thread;
-  host::HomeProcess home;             // with Drive::caller, the last one that has run the loop
+  host::CreatorProcess creator;       // with Drive::caller, the last one that has run the loop
   std::shared_ptr<Impl> forked_self;  // so that a child never closes its parent's connections
   bool abandoned = false;             // the RpcLoop is destroyed
 };
@@ -55,13 +55,13 @@ void RpcLoop::require_caller_drive(const char* function) const {
 }
 
 bool RpcLoop::is_left_in_parent() const {
-  return !impl_->home.is_this();
+  return !impl_->creator.is_this();
 }
 
 void RpcLoop::run_until(const std::function<bool()>& until) {
   require_caller_drive("running an RPC loop");
   const std::shared_ptr<Impl> impl = impl_;  // a callback may destroy this object
-  impl->home = {};
+  impl->creator = {};
   ExceptionRelay relay;
   while (!impl->abandoned && !until()) {
     impl->runner.run_one();
@@ -73,7 +73,7 @@ void RpcLoop::run_until(const std::function<bool()>& until) {
 void RpcLoop::run_some(Duration longest) {
   require_caller_drive("running an RPC loop");
   const std::shared_ptr<Impl> impl = impl_;  // a callback may destroy this object
-  impl->home = {};
+  impl->creator = {};
   ExceptionRelay relay;
   impl->io.run_one_for(bounded(longest));
   impl->io.poll();
@@ -86,7 +86,7 @@ boost::asio::io_context& RpcLoop::io() {
 
 LoopRunner& RpcLoop::runner() {
   if (impl_->drive == Drive::caller) {
-    impl_->home = {};
+    impl_->creator = {};
   }
   return impl_->runner;
 }

@@ -18,12 +18,12 @@ class OwnedThread {
   /// Call it once. Throws std::system_error if the thread can't be started.
   template <typename Run>
   void start(Run run) {
-    home_.emplace();
+    creator_.emplace();
     thread_ = std::thread{std::move(run)};
   }
 
   /// Whether the process has forked since start(), and this is the child. It lacks the thread.
-  bool is_left_in_parent() const { return home_ && !home_->is_this(); }
+  bool is_left_in_parent() const { return creator_ && !creator_->is_this(); }
 
   /// Waits until the thread has ended. On the thread itself, lets it end later.
   void finish() {
@@ -36,7 +36,7 @@ class OwnedThread {
 
  private:
   std::thread thread_;
-  std::optional<host::HomeProcess> home_;
+  std::optional<host::CreatorProcess> creator_;
 };
 
 }  // namespace kv::rpc

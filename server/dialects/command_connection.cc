@@ -8,11 +8,11 @@
 
 namespace kv::server {
 
-CommandConnection::CommandConnection(sockets::ConnectionHome& home, sockets::ClientSocket client,
+CommandConnection::CommandConnection(sockets::SharedByConnections& shared, sockets::ClientSocket client,
                                      DialectContext& dialects,
                                      std::unique_ptr<dialects::Conversation> conversation,
                                      std::shared_ptr<dialects::ClientActivity> activity)
-    : sockets::Connection(home, std::move(client)),
+    : sockets::Connection(shared, std::move(client)),
       runner_(dialects.runner),
       conversation_(std::move(conversation)),
       activity_(std::move(activity)),
@@ -72,7 +72,7 @@ bool CommandConnection::is_idle(State state) const {
 /// during feed().
 Service::Done CommandConnection::later() {
   return [this](const Reply& reply) {
-    home_.late_replies.hand_over(*this, 0, reply, sockets::ReplySpace::reserved);
+    shared_.late_replies.hand_over(*this, 0, reply, sockets::ReplySpace::reserved);
   };
 }
 
@@ -123,13 +123,13 @@ sockets::MakeConnection connection_maker(Protocol protocol, DialectContext& dial
     return sockets::LineConnection::make;
   }
   if (protocol == Protocol::memcache) {
-    return [&dialects](sockets::ConnectionHome& home, sockets::ClientSocket client) {
+    return [&dialects](sockets::SharedByConnections& shared, sockets::ClientSocket client) {
       auto conversation = std::make_unique<dialects::MemcacheConversation>(dialects.server);
-      return std::make_unique<CommandConnection>(home, std::move(client), dialects,
+      return std::make_unique<CommandConnection>(shared, std::move(client), dialects,
                                                  std::move(conversation));
     };
   }
-  return [&dialects](sockets::ConnectionHome& home, sockets::ClientSocket client) {
+  return [&dialects](sockets::SharedByConnections& shared, sockets::ClientSocket client) {
     auto activity = std::make_shared<dialects::ClientActivity>(host::run_now());
     auto conversation = std::make_unique<dialects::RespConversation>(
         dialects.server,
@@ -138,7 +138,7 @@ sockets::MakeConnection connection_maker(Protocol protocol, DialectContext& dial
                          .reached = host::to_text(host::address_of(client.socket.number())),
                          .descriptor = client.socket.number(),
                          .activity = activity});
-    return std::make_unique<CommandConnection>(home, std::move(client), dialects,
+    return std::make_unique<CommandConnection>(shared, std::move(client), dialects,
                                                std::move(conversation), std::move(activity));
   };
 }

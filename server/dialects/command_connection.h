@@ -14,7 +14,7 @@ namespace kv::server {
 class CommandConnection final : public sockets::Connection, private dialects::Owner {
  public:
   /// It keeps the times and the sizes of buffers in `activity` current, unless that is null.
-  CommandConnection(sockets::ConnectionHome& home, sockets::ClientSocket client,
+  CommandConnection(sockets::SharedByConnections& shared, sockets::ClientSocket client,
                     DialectContext& dialects, std::unique_ptr<dialects::Conversation> conversation,
                     std::shared_ptr<dialects::ClientActivity> activity = nullptr);
 

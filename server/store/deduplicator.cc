@@ -99,14 +99,14 @@ class Deduplicator::NewIds final : public PlainAnswers {
  public:
   /// Hashes the puts before any lock is taken, and loads their buckets into the CPU's caches. That
   /// reads nothing which a lock guards.
-  NewIds(Deduplicator& home, std::span<const PlainRequest> requests,
-         PlainAnswers& answers) QUINTET_LOCKS_UNCHECKED : home_(home),
+  NewIds(Deduplicator& deduplicator, std::span<const PlainRequest> requests,
+         PlainAnswers& answers) QUINTET_LOCKS_UNCHECKED : deduplicator_(deduplicator),
                                                           answers_(answers) {
-    IdHasher hasher{home.seed_};
+    IdHasher hasher{deduplicator.seed_};
     for (const PlainRequest& request : requests) {
       if (needs_entry(request)) {
         const IdHash id = hasher(request.client, request.sequence);
-        __builtin_prefetch(home.shard_of(id).table.bucket_of(id));
+        __builtin_prefetch(deduplicator.shard_of(id).table.bucket_of(id));
         puts_.push_back({id, hash_of_put(request.key, request.value)});
       }
     }
@@ -130,9 +130,9 @@ class Deduplicator::NewIds final : public PlainAnswers {
   /// Clang can't follow a lock that depends on a condition.
   [[gnu::noinline]] bool add_put(const PlainRequest& put) QUINTET_LOCKS_UNCHECKED {
     const auto [id, request] = puts_[next_++];
-    Shard& shard = home_.shard_of(id);
+    Shard& shard = deduplicator_.shard_of(id);
     using Lock = std::unique_lock<std::mutex>;
-    const Lock lock = home_.is_shared_ ? Lock{shard.mutex} : Lock{};
+    const Lock lock = deduplicator_.is_shared_ ? Lock{shard.mutex} : Lock{};
     if (WriteResult first; shard.table.find(id, first) ||
                            (!shard.running.empty() && std::ranges::contains(shard.running, id)) ||
                            !answers_.add(put, std::nullopt, 0)) {
@@ -142,7 +142,7 @@ class Deduplicator::NewIds final : public PlainAnswers {
     return true;
   }
 
-  Deduplicator& home_;
+  Deduplicator& deduplicator_;
   PlainAnswers& answers_;
   boost::container::static_vector<Put, plain_requests_max> puts_;
   std::size_t next_ = 0;

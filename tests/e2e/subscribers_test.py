@@ -102,12 +102,12 @@ def test_the_subscribers_of_libraries_hear_again_after_a_partition(box, replicas
     env = needs_node("ioredis", "redis")
     links = Links(replicas)
     start_healthy(replicas, links)
-    leader, home, _ = leader_first(replicas)
-    programs = [box.start("node", ROOT / "tests/e2e/subscriber.js", library, replicas[home].ports["resp"], env=env)
+    leader, follower, _ = leader_first(replicas)
+    programs = [box.start("node", ROOT / "tests/e2e/subscriber.js", library, replicas[follower].ports["resp"], env=env)
                 for library in ("ioredis", "node-redis")]
-    python = box.keep(redis_of(replicas[home], decode_responses=True).pubsub(ignore_subscribe_messages=True))
+    python = box.keep(redis_of(replicas[follower], decode_responses=True).pubsub(ignore_subscribe_messages=True))
     python.subscribe("news")
-    becomes(lambda: count_at(replicas[home], "news"), 3)
+    becomes(lambda: count_at(replicas[follower], "news"), 3)
 
     def is_closed():
         try:
@@ -115,13 +115,13 @@ def test_the_subscribers_of_libraries_hear_again_after_a_partition(box, replicas
         except redis.ConnectionError:
             return True
 
-    links.isolate(home)
+    links.isolate(follower)
     for _ in range(2):  # first it is dismissed, and then its new SUBSCRIBE fails
         eventually(is_closed)
     eventually(lambda: min(each.out.text.count("connected") for each in programs) >= 3)
     links.heal()
     becomes_healthy(*replicas.values())
-    eventually(lambda: not is_closed() and count_at(replicas[home], "news") == 3)
+    eventually(lambda: not is_closed() and count_at(replicas[follower], "news") == 3)
     box.keep(redis_of(replicas[leader])).publish("news", "again")
     assert eventually(python.get_message)["data"] == "again"
     eventually(lambda: all("got again" in each.out.text for each in programs))

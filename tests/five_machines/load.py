@@ -64,7 +64,7 @@ class Client:
         self.surprises = []
         self.last_write = 0  # when the last acknowledged write began
 
-    def go_home(self):
+    def reconnect(self):
         """Starts anew, and asks its own replica first. So each replica has a client when the next failure comes."""
         self.store = self.connect(self.number)
 
@@ -151,7 +151,7 @@ class Load:
     def spread(self):
         self.stop()
         for client in self.clients:
-            client.go_home()
+            client.reconnect()
         self.start()
 
     def work(self, client):

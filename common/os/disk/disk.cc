@@ -185,7 +185,7 @@ class SystemLock final : public DirectoryLock {
   explicit SystemLock(int number) : descriptor_(number) { close_on_fork(number); }
   /// Closing is not enough: a child of vfork() or system() shares the lock until its exec().
   ~SystemLock() override {
-    if (home_.is_this()) {
+    if (creator_.is_this()) {
       ::flock(descriptor_.number(), LOCK_UN);
     }
   }
@@ -193,7 +193,7 @@ class SystemLock final : public DirectoryLock {
 
  private:
   Descriptor descriptor_;
-  HomeProcess home_;
+  CreatorProcess creator_;
 };
 
 }  // namespace

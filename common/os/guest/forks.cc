@@ -106,7 +106,7 @@ class ForkHandlers {
 
 }  // namespace
 
-std::uint64_t HomeProcess::generation() {
+std::uint64_t CreatorProcess::generation() {
   return ForkHandlers::get().generation();
 }
 

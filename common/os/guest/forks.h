@@ -7,7 +7,7 @@ namespace kv::host {
 
 /// The process that made an object. Any other has only a copy, which it must neither use nor
 /// destroy: that would wait for threads that don't exist, and change what the parent still uses.
-class HomeProcess {
+class CreatorProcess {
  public:
   bool is_this() const { return generation() == generation_; }
 

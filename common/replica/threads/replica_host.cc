@@ -214,13 +214,13 @@ ReplicaHost::TurnRunner::~TurnRunner() {
 }
 
 void ReplicaHost::TurnRunner::operator delete(TurnRunner* runner, std::destroying_delete_t) {
-  if (runner->home_.is_this()) {
+  if (runner->creator_.is_this()) {
     ::delete runner;
   }
 }
 
 void ReplicaHost::TurnRunner::stop() {
-  if (!home_.is_this()) {
+  if (!creator_.is_this()) {
     return;
   }
   inbox_.stop();
@@ -268,7 +268,7 @@ void ReplicaHost::TurnRunner::refuse(const Done& done, const Reply& reply) {
 }
 
 bool ReplicaHost::TurnRunner::refuse_if_forked(const Done& done) const {
-  if (home_.is_this()) [[likely]] {
+  if (creator_.is_this()) [[likely]] {
     return false;
   }
   refuse(done,
@@ -303,7 +303,7 @@ void ReplicaHost::TurnRunner::change_members(const MemberChange& change, Done do
 }
 
 bool ReplicaHost::TurnRunner::healthy() const {
-  return home_.is_this() && published_.serving && !inbox_.stopping() &&
+  return creator_.is_this() && published_.serving && !inbox_.stopping() &&
          Journal::has_space(journal_->space());
 }
 

@@ -145,7 +145,7 @@ void ReplicaHost::TurnRunner::on_progress() {
 /// A thread calls this after it has queued requests with gather(). That thread runs the turn,
 /// unless another thread is running one.
 void ReplicaHost::TurnRunner::begin() {
-  if (!home_.is_this()) [[unlikely]] {
+  if (!creator_.is_this()) [[unlikely]] {
     return;  // in a forked child, a turn would use the parent process's journal and connections
   }
   if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {

@@ -125,7 +125,7 @@ class ReplicaHost::TurnRunner final : public ReplicaHost, private LoopEnvironmen
   void publish_state(Instant now);
   void refresh_gauges_and_members(Instant now);
 
-  const HomeProcess home_{};
+  const CreatorProcess creator_{};
   std::unique_ptr<Replica> replica_;
   PeerTransport& transport_;
   const Options options_;

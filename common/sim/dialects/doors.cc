@@ -43,13 +43,13 @@ Bytes requests_of(const std::vector<Words>& commands) {
 
 class Doors::Door final : public Service {
  public:
-  Door(Doors& home, NodeId node, Observer observer = {})
+  Door(Doors& all_doors, NodeId node, Observer observer = {})
       : runner(*this,
-               {.post = [&home](std::function<void()> task) { home.after({}, std::move(task)); },
-                .now = [&home] { return home.world_.now(); },
-                .seed = home.random_.next(),
-                .replay_above_bytes = home.random_.chance(0.5) ? 0 : program_bytes_max}),
-        home_(home),
+               {.post = [&all_doors](std::function<void()> task) { all_doors.after({}, std::move(task)); },
+                .now = [&all_doors] { return all_doors.world_.now(); },
+                .seed = all_doors.random_.next(),
+                .replay_above_bytes = all_doors.random_.chance(0.5) ? 0 : program_bytes_max}),
+        all_doors_(all_doors),
         node_(node),
         observer_(std::move(observer)) {}
 
@@ -60,11 +60,11 @@ class Doors::Door final : public Service {
         then(reply);
       };
     }
-    home_.submit(node_, command, std::move(done));
+    all_doors_.submit(node_, command, std::move(done));
   }
   bool gives_views() const override { return true; }
   FeatureLevel store_level() const override {
-    const host::MainLoop* const host = home_.process_of(node_).host;
+    const host::MainLoop* const host = all_doors_.process_of(node_).host;
     return host != nullptr ? host->feature_level() : first_feature_level;
   }
   bool healthy() const override { return true; }
@@ -76,13 +76,13 @@ class Doors::Door final : public Service {
     if (!feeds_.empty()) {
       feeds_.back().suspend("the process has ended");
     }
-    feeds_.emplace_back(home_.random_.chance(0.3) ? short_history_bytes : history_bytes_default);
+    feeds_.emplace_back(all_doors_.random_.chance(0.3) ? short_history_bytes : history_bytes_default);
   }
 
   dialects::Runner runner;
 
  private:
-  Doors& home_;
+  Doors& all_doors_;
   const NodeId node_;
   const Observer observer_;
   std::deque<ChangeFeed> feeds_;
@@ -90,8 +90,8 @@ class Doors::Door final : public Service {
 
 class Doors::Connection final : private dialects::Owner {
  public:
-  Connection(Doors& home, Door& door)
-      : home_(home), door_(door), conversation_(home.server_, {.id = home.connections_.size()}) {}
+  Connection(Doors& all_doors, Door& door)
+      : all_doors_(all_doors), door_(door), conversation_(all_doors.server_, {.id = all_doors.connections_.size()}) {}
 
   void ask(const std::vector<Words>& commands, Then then) {
     wanted_ = commands.size();
@@ -114,7 +114,7 @@ class Doors::Connection final : private dialects::Owner {
   dialects::Runner& runner() override { return door_.runner; }
   Service::Done later() override {
     return [this](const Reply& reply) {
-      home_.after({}, [this, reply] {
+      all_doors_.after({}, [this, reply] {
         conversation_.answer(reply, output_, *this);
         feed({});
       });
@@ -124,15 +124,15 @@ class Doors::Connection final : private dialects::Owner {
   bool has_output_space() override { return true; }
   void malformed(std::size_t) override { check(false); }
   std::function<void()> waker() override {
-    return [this] { home_.after({}, [this] { feed({}); }); };
+    return [this] { all_doors_.after({}, [this] { feed({}); }); };
   }
   void wake_at(Instant at) override {
     if (std::exchange(wakes_at_, at) != at && at != never) {
-      home_.after(at - home_.world_.now(), [this] { feed({}); });
+      all_doors_.after(at - all_doors_.world_.now(), [this] { feed({}); });
     }
   }
 
-  Doors& home_;
+  Doors& all_doors_;
   Door& door_;
   dialects::RespConversation conversation_;
   Bytes output_;

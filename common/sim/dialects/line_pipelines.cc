@@ -20,12 +20,12 @@ constexpr std::uint64_t line_keys = 3;
 /// A client with one connection to one process of a node.
 class LinePipelines::Client final : public dialects::LineOwner {
  public:
-  Client(LinePipelines& home, NodeId node, Duration pause_max)
-      : home_(home),
+  Client(LinePipelines& pipelines, NodeId node, Duration pause_max)
+      : pipelines_(pipelines),
         node_(node),
-        process_(home.doors_.process_of(node)),
+        process_(pipelines.doors_.process_of(node)),
         pause_max_(pause_max),
-        name_("line" + std::to_string(home.clients_.size())),
+        name_("line" + std::to_string(pipelines.clients_.size())),
         orders_all_keys_(is_connected() && process_.host->takes_groups() &&
                          has(process_.host->feature_level(), Feature::ordered_writes)) {}
 
@@ -34,10 +34,10 @@ class LinePipelines::Client final : public dialects::LineOwner {
     Bytes line;
     wire::append_line_request(line, asked_.emplace_back(draw_request()));
     feed(line);
-    if (Random& random = home_.random_; requests_left > 1) {
+    if (Random& random = pipelines_.random_; requests_left > 1) {
       const Duration pause =
           random.chance(0.4) ? Duration{} : random.between(Duration{}, pause_max_);
-      home_.doors_.after(pause, [=, this] { send(requests_left - 1); });
+      pipelines_.doors_.after(pause, [=, this] { send(requests_left - 1); });
     }
   }
 
@@ -53,25 +53,25 @@ class LinePipelines::Client final : public dialects::LineOwner {
       }
       feed({});
     };
-    home_.doors_.submit(node_, command, on_reply, sim::in_process_bit);
+    pipelines_.doors_.submit(node_, command, on_reply, sim::in_process_bit);
   }
 
  private:
   bool is_connected() const {
-    return process_.host != nullptr && home_.doors_.process_of(node_).number == process_.number;
+    return process_.host != nullptr && pipelines_.doors_.process_of(node_).number == process_.number;
   }
 
   /// Draws the next request, which is usually of the same kind as the previous one. In a pipeline,
   /// reads wait for earlier writes and writes wait for earlier reads. So only a series of one kind
   /// has many requests in flight.
   Command draw_request() {
-    Random& random = home_.random_;
+    Random& random = pipelines_.random_;
     reads_ = reads_ != random.chance(reads_ ? 0.2 : 0.1);
     Command command{.key = "order:" + std::to_string(random.below(line_keys)),
                     .wants_revision = true};
     if (!reads_) {
       command.verb = Verb::put;
-      command.value = std::to_string(++home_.last_request_);
+      command.value = std::to_string(++pipelines_.last_request_);
       command.lives_ms = random.chance(0.2) ? random.between(1, 20) : 0;
       command.origin = random.chance(0.3) ? Origin{name_, ++last_sequence_} : Origin{};
     }
@@ -97,16 +97,16 @@ class LinePipelines::Client final : public dialects::LineOwner {
   void judge(const Command& request, const Reply& reply) {
     const bool writes = request.verb == Verb::put;
     if (writes && (reply.status == Status::aborted || reply.status == Status::unavailable)) {
-      home_.check_revision(request.value, 0);
+      pipelines_.check_revision(request.value, 0);
     }
     if (reply.status != Status::ok) {
       return;
     }
-    home_.check_revision(writes ? request.value : reply.value, reply.revision);
+    pipelines_.check_revision(writes ? request.value : reply.value, reply.revision);
     Revision& of_key = revisions_[request.key];
     const Revision before = writes && orders_all_keys_ ? highest_ : of_key;
     if (reply.revision < before + (writes ? 1 : 0)) {
-      home_.fail("client " + name_ + "'s request " + std::string{name_of(request.verb)} + " " +
+      pipelines_.fail("client " + name_ + "'s request " + std::string{name_of(request.verb)} + " " +
                  request.key + " was answered with revision " + std::to_string(reply.revision) +
                  ", which is too low after an earlier answer with revision " +
                  std::to_string(before) +
@@ -116,11 +116,11 @@ class LinePipelines::Client final : public dialects::LineOwner {
     of_key = reply.revision;
     highest_ = std::max(highest_, reply.revision);
     if (writes && conversation_.queue().unanswered() > 0) {
-      home_.world_.marks.emplace("a line client has pipelined;");
+      pipelines_.world_.marks.emplace("a line client has pipelined;");
     }
   }
 
-  LinePipelines& home_;
+  LinePipelines& pipelines_;
   const NodeId node_;
   const Doors::Process process_;
   const Duration pause_max_;

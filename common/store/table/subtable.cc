@@ -203,12 +203,12 @@ const char* Subtable::likely_entry(Tag tag) const {
   if (items_ == 0) {
     return nullptr;
   }
-  const Group& group = groups_[home_of(tag)];
+  const Group& group = groups_[first_group(tag)];
   const unsigned hits = lanes_with(group.tags, tag);
   if (hits != 0) [[likely]] {
     return at(group.locations[first_lane(hits)]);
   }
-  const Slot slot = search(tag, [](Slot) { return true; });  // its home group may have been full
+  const Slot slot = search(tag, [](Slot) { return true; });  // its first group may have been full
   return slot != nowhere ? at(groups_[slot / group_slots].locations[slot % group_slots]) : nullptr;
 }
 
@@ -221,17 +221,17 @@ const char* Subtable::likely_entry(Tag tag) const {
   return *entry == 0 && Entry{at(location)}.key() == key;
 }
 
-/// Nearly always it is in its home group, as the first entry with its tag.
+/// The key is nearly always in the group where the search begins, as the first entry with its tag.
 Subtable::Slot Subtable::find(Tag tag, ByteView key) const {
   if (items_ == 0) {
     return nowhere;
   }
-  const std::uint32_t home = home_of(tag);
-  const Group& group = groups_[home];
+  const std::uint32_t number = first_group(tag);
+  const Group& group = groups_[number];
   if (const unsigned hits = lanes_with(group.tags, tag); hits != 0) [[likely]] {
     const std::size_t lane = first_lane(hits);
     if (is_of(group.locations[lane], key)) [[likely]] {
-      return static_cast<Slot>(home * group_slots + lane);
+      return static_cast<Slot>(number * group_slots + lane);
     }
   }
   return find_further(tag, key);
@@ -249,7 +249,7 @@ Subtable::Slot Subtable::find_if(Tag tag, const std::function<bool(Slot)>& is_wa
 
 template <typename IsWanted>
 Subtable::Slot Subtable::search(Tag tag, const IsWanted& is_wanted) const {
-  for (std::uint32_t number = home_of(tag);;) {
+  for (std::uint32_t number = first_group(tag);;) {
     const Group& group = groups_[number];
     for (unsigned hits = lanes_with(group.tags, tag); hits != 0; hits = without_first_lane(hits)) {
       const auto slot = static_cast<Slot>(number * group_slots + first_lane(hits));
@@ -470,7 +470,7 @@ Subtable::Entry Subtable::entry_at(Slot slot) const {
 }
 
 void Subtable::occupy(Tag tag, std::uint32_t location) {
-  std::uint32_t number = home_of(tag);
+  std::uint32_t number = first_group(tag);
   for (;; number = number + 1 == group_count_ ? 0 : number + 1) {
     Group& group = groups_[number];
     if (const unsigned free = lanes_with(group.tags, empty_tag, erased_tag); free != 0) {

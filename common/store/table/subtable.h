@@ -58,7 +58,7 @@ class Subtable {
   /// Addresses to prefetch before find(): first the group where the search begins, then the entry
   /// that it will most likely compare. Null if there is none. The caller prefetches, because GCC
   /// removes calls of functions that only prefetch.
-  const void* group_of(Tag tag) const { return items_ > 0 ? &groups_[home_of(tag)] : nullptr; }
+  const void* group_of(Tag tag) const { return items_ > 0 ? &groups_[first_group(tag)] : nullptr; }
   const char* likely_entry(Tag tag) const;
   ByteView key_at(Slot slot) const;
   ByteView value_at(Slot slot) const;
@@ -125,7 +125,7 @@ class Subtable {
   struct Outside;  // a long value and its reference count
   struct Entry;    // the parts of an entry
 
-  std::uint32_t home_of(Tag tag) const { return (tag * group_count_) >> 16; }
+  std::uint32_t first_group(Tag tag) const { return (tag * group_count_) >> 16; }
   bool is_of(std::uint32_t location, ByteView key) const;
   Slot find_further(Tag tag, ByteView key) const;
   template <typename IsWanted>

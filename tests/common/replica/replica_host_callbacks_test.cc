@@ -113,13 +113,13 @@ BOOST_AUTO_TEST_CASE(start_fails_with_a_message_that_names_the_invalid_option) {
 BOOST_AUTO_TEST_CASE(a_relative_data_directory_still_works_after_the_working_directory_changes) {
   std::string folder = (std::filesystem::temp_directory_path() / "quintet-host-XXXXXX").string();
   BOOST_REQUIRE(mkdtemp(folder.data()) != nullptr);
-  const std::filesystem::path home = std::filesystem::current_path();
+  const std::filesystem::path previous = std::filesystem::current_path();
   host::SystemDisk real;
   options.sync = host::Journal::Sync::never;
   std::filesystem::current_path(folder);
   auto started = ReplicaHost::start(std::make_unique<sim::JournalingReplica>(), real,
                                     *running.transport, *running.log, options);
-  std::filesystem::current_path(home);
+  std::filesystem::current_path(previous);
   running.host = must(std::move(started));
   for (int i = 0; i < 10; ++i) {
     BOOST_TEST((running.ask(put("a", std::string(50'000, 'x'))).status == Status::ok));

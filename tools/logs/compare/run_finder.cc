@@ -350,19 +350,19 @@ void RunFinder::share_operations() {
     if (operation.client == ClientJoin::none) {
       continue;
     }
-    const Folder& home = folders_[join_.files()[operation.file].folder];
-    const bool at_home = operation.servers == no_run && stays[operation.file] &&
-                         operation.at >= home.first_start.value_or(INT64_MIN) &&
+    const Folder& folder = folders_[join_.files()[operation.file].folder];
+    const bool stays_here = operation.servers == no_run && stays[operation.file] &&
+                         operation.at >= folder.first_start.value_or(INT64_MIN) &&
                          !join_.is_misaddressed(operation);
-    const std::uint32_t run = at_home ? home.runs.front() : run_of(operation);
-    for (const std::uint32_t other : home.runs) {
+    const std::uint32_t run = stays_here ? folder.runs.front() : run_of(operation);
+    for (const std::uint32_t other : folder.runs) {
       found_.runs[other].stores.try_emplace(operation.id, RunShare::elsewhere);
     }
     files_of_clients.emplace(operation.client, operation.file);
     if (run != no_run) {
       found_.runs[run].stores[operation.id] = operation.store;
       runs_of_clients.emplace(operation.client, run);
-    } else if (home.kind == Kind::run) {
+    } else if (folder.kind == Kind::run) {
       left_out_.emplace(operation.id, operation.file);
     }
   }
@@ -384,19 +384,19 @@ void RunFinder::share_histories() {
   }
   for (std::uint32_t file = 0; file < uses_.size(); ++file) {
     const ClientJoin::File& history = join_.files()[file];
-    const Folder& home = folders_[history.folder];
-    if (!history.is_history || history.has_servers || home.kind == Kind::aside) {
+    const Folder& folder = folders_[history.folder];
+    if (!history.is_history || history.has_servers || folder.kind == Kind::aside) {
       continue;
     }
     // A new run leaves a person's history in the folder, and its store lacks those writes.
-    const bool is_older = !runs.contains(file) && history.wall_ns && home.first_start &&
-                          *history.wall_ns / 1000 + history.last_call_ns / 1000 < *home.first_start;
-    if (is_older && !home.runs.empty()) {
+    const bool is_older = !runs.contains(file) && history.wall_ns && folder.first_start &&
+                          *history.wall_ns / 1000 + history.last_call_ns / 1000 < *folder.first_start;
+    if (is_older && !folder.runs.empty()) {
       found_.notes.push_back(history.path + " is left out: it ended before these servers started");
     }
-    const std::uint32_t at_home = home.runs.empty() || is_older ? no_run : home.runs.front();
-    const std::uint32_t run = runs.contains(file) ? runs[file] : at_home;
-    for (const std::uint32_t other : home.runs) {
+    const std::uint32_t folder_run = folder.runs.empty() || is_older ? no_run : folder.runs.front();
+    const std::uint32_t run = runs.contains(file) ? runs[file] : folder_run;
+    for (const std::uint32_t other : folder.runs) {
       if (other != run) {
         std::erase(found_.runs[other].files.readable, history.path);
       }
