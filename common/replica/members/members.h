@@ -6,8 +6,8 @@
 // `bad_request` is a final refusal, and comes with the reason.
 //
 // A node joins with an empty disk. One `add` does everything: the node first becomes a learner,
-// catches up, and then gets its vote. A removed node can't return with its old disk. It needs an
-// `add` and an empty disk. member_rules.h has the rules.
+// catches up, and then gets its vote. A removed node has no vote, even with its old disk, until
+// another `add`. member_rules.h has the rules.
 #pragma once
 
 #include <cstdint>
