@@ -39,7 +39,8 @@ void TimeWatch::check() {
     return;
   }
   warn_at_ = host::run_now() + warn_every;
-  const bool goes_on = service_.local() != nullptr || has(service_.store_level(), Feature::kept_time);
+  const bool goes_on =
+      service_.local() != nullptr || has(service_.store_level(), Feature::kept_time);
   host::LogWriter{log_}.write(
       Level::warn,
       wire::LogFields{}

@@ -39,7 +39,7 @@ void on_continue(int) {
 }
 
 void handle(int signal, void (*handler)(int), int flags, struct sigaction* before) {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = handler;
   action.sa_flags = flags;
   sigemptyset(&action.sa_mask);

@@ -42,9 +42,9 @@ class Keyboard {
  private:
   int terminal_;
   int stop_;
-  struct sigaction resize_before_ {};
-  struct sigaction continue_before_ {};
-  struct sigaction suspend_before_ {};
+  struct sigaction resize_before_{};
+  struct sigaction continue_before_{};
+  struct sigaction suspend_before_{};
 };
 
 }  // namespace kv::client

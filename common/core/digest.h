@@ -28,8 +28,10 @@ class DigestWriter {
 
  private:
   template <typename T>
-  requires std::integral<T> || std::is_enum_v<T>
-  void write(T value) { write_fixed(out_, static_cast<std::uint64_t>(value)); }
+    requires std::integral<T> || std::is_enum_v<T>
+  void write(T value) {
+    write_fixed(out_, static_cast<std::uint64_t>(value));
+  }
 
   template <typename Clock, typename Step>
   void write(std::chrono::time_point<Clock, Step> value) {
@@ -50,8 +52,10 @@ class DigestWriter {
   }
 
   template <typename T>
-  requires requires(const T& value, DigestWriter& visit) { T::fields(value, visit); }
-  void write(const T& value) { T::fields(value, *this); }
+    requires requires(const T& value, DigestWriter& visit) { T::fields(value, visit); }
+  void write(const T& value) {
+    T::fields(value, *this);
+  }
 
   Bytes& out_;
 };

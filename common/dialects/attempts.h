@@ -53,7 +53,7 @@ class Attempts {
   /// their keys. Beyond `keys_max` keys, those that have changed come first. An attempt that `took`
   /// long needs a long reservation.
   void ask_for_reservation(std::span<const Question> guards, const ProgramReply& reply,
-                    std::size_t keys_max, Duration took) {
+                           std::size_t keys_max, Duration took) {
     std::vector<ByteView> changed;
     std::vector<ByteView> others;
     ByteView answers = reply.answers;
@@ -78,11 +78,14 @@ class Attempts {
     next_.keys_to_reserve.assign(keys.begin(), keys.end());
     next_.wants_all_keys = next_.wants_all_keys || keys.size() >= keys_max || wanders ||
                            reserved_losses_ >= reserved_losses_max;
-    next_.wants_long_reservation = next_.wants_long_reservation || 2 * took > std::chrono::milliseconds{reservation_ms};
+    next_.wants_long_reservation =
+        next_.wants_long_reservation || 2 * took > std::chrono::milliseconds{reservation_ms};
   }
 
   /// For a program that can't fail otherwise.
-  void ignore_stale_reservations(Instant now) { next_.ignores_reservations = age(now) >= reservation_time_max; }
+  void ignore_stale_reservations(Instant now) {
+    next_.ignores_reservations = age(now) >= reservation_time_max;
+  }
 
  private:
   static bool can_be_reserved(ByteView owner) {

@@ -470,9 +470,9 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
     if (!group.attempts.after_conflict(answer, draw(), now)) {
       return hear_refusal(group, {.status = Status::conflict, .why = Attempts::why_given_up});
     }
-    group.attempts.ask_for_reservation(group.asked, answer,
-                                service_.gives_views() ? replica_reserved_keys_max : reserved_keys_max,
-                                now - std::exchange(group.attempt_began, now));
+    group.attempts.ask_for_reservation(
+        group.asked, answer, service_.gives_views() ? replica_reserved_keys_max : reserved_keys_max,
+        now - std::exchange(group.attempt_began, now));
     group.utc = {};
     // A run without a new view would need guards for all that the script has read.
     if (group.is_optional && service_.gives_views()) {

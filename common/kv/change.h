@@ -112,8 +112,8 @@ struct ChangeBatch {
   Revision begins_after = 0;
   ChangeOrder order = ChangeOrder::of_all_keys;
   std::vector<ReservationChange> reservations{};  // for the host, not for watchers
-  SkippedRevisions skipped{};       // so far
-  bool lacks_values = false;        // it was too large, so its puts have none
+  SkippedRevisions skipped{};                     // so far
+  bool lacks_values = false;                      // it was too large, so its puts have none
 };
 
 }  // namespace kv

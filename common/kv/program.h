@@ -36,8 +36,8 @@ inline constexpr std::size_t program_steps_max = 64;
 
 /// What the front door knows about earlier attempts of a program.
 struct Attempt {
-  std::uint64_t since_ms = 0;    // the store's time at its first failure; 0: none
-  std::uint64_t id = 0;          // of its reservation
+  std::uint64_t since_ms = 0;          // the store's time at its first failure; 0: none
+  std::uint64_t id = 0;                // of its reservation
   std::vector<Bytes> keys_to_reserve;  // stored keys: a failure reserves them, a success frees them
   bool ignores_reservations = false;
   bool stays = false;  // the replica that is asked executes it

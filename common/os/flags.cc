@@ -456,8 +456,7 @@ void Flags::add(const std::string& name, std::vector<Peer>& target, const std::s
 }
 
 void Flags::add_switch(const std::string& name, bool& target, const std::string& help) {
-  parser_->app.add_flag_callback(
-      name, [&target] { target = true; }, help);
+  parser_->app.add_flag_callback(name, [&target] { target = true; }, help);
 }
 
 void Flags::add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
@@ -543,8 +542,7 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
     return std::nullopt;
   }
   error = parser_->app.get_name() + ": " + parsed.error().message + " (see --help)";
-  std::ranges::replace_if(
-      error, [](unsigned char byte) { return byte < ' '; }, '?');
+  std::ranges::replace_if(error, [](unsigned char byte) { return byte < ' '; }, '?');
   error += '\n';
   return exit_wrong_flag;
 }

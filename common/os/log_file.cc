@@ -31,7 +31,7 @@ int standard_descriptor_of(const std::string& path) {
 }
 
 off_t size_of_file(int file) {
-  struct stat status {};
+  struct stat status{};
   return ::fstat(file, &status) == 0 ? status.st_size : -1;
 }
 
@@ -50,7 +50,7 @@ void end_last_line(const std::string& path, int log, off_t size) {
 
 /// The file may be older than the server's password, or logrotate or a script may have made it.
 void hide_from_others(const std::string& path, int log, mode_t forbidden) {
-  struct stat status {};
+  struct stat status{};
   if (::fstat(log, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & forbidden) != 0 &&
       ::fchmod(log, status.st_mode & ACCESSPERMS & ~forbidden) != 0) {
     print_warning({"log: cannot hide ", path, " from other users: ", std::strerror(errno)});
@@ -108,7 +108,7 @@ Result<Descriptor> LogFile::open(const std::string& path, bool for_owner_alone,
 void LogFile::use(Descriptor file, const std::string& path) {
   opened_ = std::move(file);
   number_ = opened_.open() ? opened_.number() : standard_descriptor_of(path);
-  struct stat status {};
+  struct stat status{};
   on_disk_ = ::fstat(number_, &status) == 0 && S_ISREG(status.st_mode);
   has_reader_ = S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode) || ::isatty(number_) == 1;
   if (on_disk_ && opened_.open()) {
@@ -134,13 +134,13 @@ std::optional<LogLimit::Space> LogFile::space() const {
 }
 
 bool LogFile::is_deleted() const {
-  struct stat ours {};
+  struct stat ours{};
   return on_disk_ && opened_.open() && ::fstat(number_, &ours) == 0 && ours.st_nlink == 0;
 }
 
 bool LogFile::is_renamed(const std::string& path) const {
-  struct stat ours {};
-  struct stat named {};
+  struct stat ours{};
+  struct stat named{};
   return on_disk_ && opened_.open() && ::fstat(number_, &ours) == 0 &&
          (::stat(path.c_str(), &named) != 0 || named.st_ino != ours.st_ino ||
           named.st_dev != ours.st_dev);
@@ -232,7 +232,7 @@ bool LogFile::take_turn(const GivesUp& gives_up, bool within_line) {
 
 /// False only if another process has the lock. Where locks don't work, we write without.
 bool LogFile::lock(short type) const {
-  struct flock all {};
+  struct flock all{};
   all.l_type = type;
   all.l_whence = SEEK_SET;
   return ::fcntl(number_, F_SETLK, &all) == 0 || (errno != EAGAIN && errno != EACCES);

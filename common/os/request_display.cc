@@ -80,8 +80,8 @@ Descriptor open_own_terminal() {
 }
 
 bool is_shown_at_terminal(const std::string& log) {
-  struct stat file {};
-  struct stat terminal {};
+  struct stat file{};
+  struct stat terminal{};
   const bool has_file =
       (log == "-" ? ::fstat(STDERR_FILENO, &file) : ::stat(log.c_str(), &file)) == 0;
   return log == "/dev/tty" || (has_file && ::fstat(STDOUT_FILENO, &terminal) == 0 &&

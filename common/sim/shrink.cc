@@ -68,7 +68,7 @@ class Shrinker {
     }
   }
 
-  void shrink_number(std::uint32_t Load::*number, std::uint32_t least) {
+  void shrink_number(std::uint32_t Load::* number, std::uint32_t least) {
     for (std::uint32_t step = best_.load.*number / 2; step > 0;) {
       Scenario candidate = best_;
       const std::uint32_t now = candidate.load.*number;

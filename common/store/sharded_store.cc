@@ -130,7 +130,8 @@ class ShardedStore::ShardSet {
 /// While it lives, the stores continue the revisions of all shards, if there is a feed.
 class ShardedStore::InOrder {
  public:
-  InOrder(ShardedStore& sharded, std::span<Store* const> stores) : sharded_(sharded), stores_(stores) {
+  InOrder(ShardedStore& sharded, std::span<Store* const> stores)
+      : sharded_(sharded), stores_(stores) {
     if (sharded.feed_ != nullptr) [[unlikely]] {
       lock_ = std::unique_lock<std::mutex>{sharded.order_};
       align();
@@ -216,7 +217,8 @@ class ShardedStore::Locked final : public Items {
   /// Passes each lock to the store's observer, if it has one.
   void report_locks() const {
     if (sharded_.lock_observer_) [[unlikely]] {
-      has_.visit([this](std::size_t number) { sharded_.report_lock(number, waited_.test(number)); });
+      has_.visit(
+          [this](std::size_t number) { sharded_.report_lock(number, waited_.test(number)); });
     }
   }
 

@@ -380,8 +380,8 @@ void Store::count_erasure(const HashedKey& key, ByteView value, Revision revisio
 void Store::record_reservation(ByteView owner, ByteView holder, std::uint64_t ends_ms) {
   if (recorder_) {
     recorder_->add_reservation({.key = Bytes{owner},
-                         .holder = hash_of(holder),
-                         .lives_ms = ends_ms - std::min(ends_ms, time_ms_)});
+                                .holder = hash_of(holder),
+                                .lives_ms = ends_ms - std::min(ends_ms, time_ms_)});
   }
 }
 

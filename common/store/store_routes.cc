@@ -204,8 +204,8 @@ ReplyView Store::apply_planned(const Command& command) {
       writes ? basis_of_write(stamp_for_execution(command, time_ms_)) : basis(command.stamp);
   // Without the time, a later request can abort the whole command. At the first level, what a
   // request costs depends on the changes that its workspace holds.
-  const bool commits_early =
-      writes && now.now_ms > Stamp::time_unknown && has(now.feature_level, Feature::all_work_counted);
+  const bool commits_early = writes && now.now_ms > Stamp::time_unknown &&
+                             has(now.feature_level, Feature::all_work_counted);
   expect_requests(first_attempt_requests(command));
   early_writes_ = 0;
   prepare_executor();

@@ -79,7 +79,8 @@ class OrderedEntries {
 
 /// The spaces that a list passes.
 Store::Spaces Store::spaces_for(FeatureLevel level, const Scan& scan) const {
-  const bool passes_all = !has(level, Feature::lists_by_database) || scan.database == Scan::every_database;
+  const bool passes_all =
+      !has(level, Feature::lists_by_database) || scan.database == Scan::every_database;
   Spaces spaces;
   for (unsigned space = 0; space < key_spaces; ++space) {
     if (entries_of_space_[space] > 0 && (passes_all || space == scan.database)) {

@@ -124,7 +124,7 @@ class FieldWriter {
   }
 
   template <typename T>
-  requires requires(const T& value, FieldWriter& visit) { T::fields(value, visit); }
+    requires requires(const T& value, FieldWriter& visit) { T::fields(value, visit); }
   void write(const T& value) {
     // The length comes first, but its own size is unknown until the value is written. Most often it
     // is 1 byte.
@@ -268,7 +268,7 @@ class FieldReader {
   }
 
   template <typename T>
-  requires requires(T& value, FieldReader& visit) { T::fields(value, visit); }
+    requires requires(T& value, FieldReader& visit) { T::fields(value, visit); }
   void read(T& value) {
     FieldReader nested{take(read_varint())};
     if (!good_) {

@@ -57,7 +57,7 @@ class JsonObject {
   }
 
   template <typename T>
-  requires std::is_enum_v<T>
+    requires std::is_enum_v<T>
   void write(T value) {
     if constexpr (requires { name_of(value); }) {
       write(name_of(value));
@@ -82,7 +82,7 @@ class JsonObject {
   }
 
   template <typename T>
-  requires requires(const T& value, JsonObject& visit) { T::fields(value, visit); }
+    requires requires(const T& value, JsonObject& visit) { T::fields(value, visit); }
   void write(const T& value) {
     JsonObject nested;
     T::fields(value, nested);

@@ -30,7 +30,8 @@ struct FieldName {
     }
   }
   template <std::convertible_to<std::string_view> Text>
-  requires(!std::is_array_v<Text>) FieldName(const Text& name) : text(name) {}
+    requires(!std::is_array_v<Text>)
+  FieldName(const Text& name) : text(name) {}
 
   std::string_view text;
 

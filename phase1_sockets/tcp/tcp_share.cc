@@ -11,10 +11,10 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
     : context_(context),
       occupancy_(occupancy),
       shared_{.context = context,
-            .limits = limits,
-            .read_ahead_budget = occupancy.read_ahead_budget,
-            .remove = [this](Connection& connection) { remove(connection); },
-            .line_password = std::move(line_password)},
+              .limits = limits,
+              .read_ahead_budget = occupancy.read_ahead_budget,
+              .remove = [this](Connection& connection) { remove(connection); },
+              .line_password = std::move(line_password)},
       arrivals_(*context.loop, [this](Accepted& accepted) { start_serving(accepted); }),
       check_(*context.loop, [this] { check_clients(); }) {
   occupancy.read_ahead_budget.set_limit(limits.read_ahead_bytes_max);

@@ -13,7 +13,8 @@
 namespace kv::sockets {
 
 /// Creates the connection for an accepted client, and so chooses its protocol.
-using MakeConnection = std::function<std::unique_ptr<Connection>(SharedByConnections&, ClientSocket)>;
+using MakeConnection =
+    std::function<std::unique_ptr<Connection>(SharedByConnections&, ClientSocket)>;
 
 /// Use it from the loop's thread. Only adopt() allows any thread.
 class TcpShare {

@@ -72,9 +72,7 @@ enum class Kind : std::uint8_t {
 };
 
 template <typename M>
-concept WithBody = requires {
-  requires M::has_body;
-};
+concept WithBody = requires { requires M::has_body; };
 
 template <typename M>
 Bytes pack(const M& message) {

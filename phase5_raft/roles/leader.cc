@@ -135,10 +135,10 @@ const Bytes& Leader::encode_with_entries(Instant now, const AppendEntries& head,
 /// message, and a transfer needs the disk.
 bool Leader::read_needs_heartbeat(const Follower& follower, Effects& out) const {
   const Progress& progress = follower.progress;
-  const bool sends_confirm =
-      rounds_.wanted() && progress.state() == Progress::State::replicate &&
-      progress.match() + 1 < progress.next() && !transfer_.running() &&
-      has(server_.configurations.at(server_.commit).second.feature_level, Feature::reads_beside_syncs);
+  const bool sends_confirm = rounds_.wanted() && progress.state() == Progress::State::replicate &&
+                             progress.match() + 1 < progress.next() && !transfer_.running() &&
+                             has(server_.configurations.at(server_.commit).second.feature_level,
+                                 Feature::reads_beside_syncs);
   if (sends_confirm) {
     const Confirm confirm{.term = server_.term, .round = rounds_.current()};
     out.send_before_sync(follower.id, encode_message(confirm));

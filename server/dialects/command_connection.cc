@@ -8,8 +8,8 @@
 
 namespace kv::server {
 
-CommandConnection::CommandConnection(sockets::SharedByConnections& shared, sockets::ClientSocket client,
-                                     DialectContext& dialects,
+CommandConnection::CommandConnection(sockets::SharedByConnections& shared,
+                                     sockets::ClientSocket client, DialectContext& dialects,
                                      std::unique_ptr<dialects::Conversation> conversation,
                                      std::shared_ptr<dialects::ClientActivity> activity)
     : sockets::Connection(shared, std::move(client)),

@@ -83,7 +83,7 @@ RedisInfo::RedisInfo(Options options, std::vector<const sockets::LoopCounters*> 
                                 " " +
                                 std::to_string(host::wall_now().time_since_epoch().count()))) {}
 
-std::uint64_t RedisInfo::sum(host::Counter sockets::LoopCounters::*counter) const {
+std::uint64_t RedisInfo::sum(host::Counter sockets::LoopCounters::* counter) const {
   return sum_of(loops_,
                 [counter](const sockets::LoopCounters* loop) { return (loop->*counter).read(); });
 }

@@ -46,7 +46,7 @@ class RedisInfo {
   /// These have the same order as their names in redis_info.cc.
   using Stats = std::array<std::uint64_t, 6>;
 
-  std::uint64_t sum(host::Counter sockets::LoopCounters::*counter) const;
+  std::uint64_t sum(host::Counter sockets::LoopCounters::* counter) const;
   Stats stats() const;
   std::string stats_section() const;
 

@@ -65,7 +65,7 @@ void add_peers(const ReplicaCounts& counts, const std::vector<NodeId>& peers,
   constexpr struct {
     const char* name;
     const char* help;
-    Counter Peer::*of;
+    Counter Peer::* of;
   } rows[] = {
       {"messages_sent_total", "Messages to peers", &Peer::messages_sent},
       {"messages_received_total", "Messages from peers", &Peer::messages_received},

@@ -368,7 +368,8 @@ void ReplicaParts::on_members(const MemberList& members) {
   clock.set_members(members);
   // The guard waits until an operator has raised the level, and `ctl upgrade` has checked that the
   // data fits.
-  if (memory_guard && !memory_guard_binds && has(members.feature_level, Feature::default_memory_limit)) {
+  if (memory_guard && !memory_guard_binds &&
+      has(members.feature_level, Feature::default_memory_limit)) {
     end_if_default_is_too_low();
     memory_guard_binds = true;
     clock.set_memory_max(flags.server.memory_max.value);

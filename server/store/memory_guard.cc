@@ -18,8 +18,7 @@ std::unique_ptr<MemoryGuard> MemoryGuard::for_process(Of kind, std::uint64_t mem
   if (kind != Of::cache) {  // moving values costs a cache more than evicting does
     values_lack_memory = was_memory_short;
   }
-  return std::make_unique<MemoryGuard>(
-      memory_max, [] { return spare_memory() == 0; }, log);
+  return std::make_unique<MemoryGuard>(memory_max, [] { return spare_memory() == 0; }, log);
 }
 
 MemoryGuard::MemoryGuard(std::uint64_t memory_max, std::function<bool()> is_short, Log& log)

@@ -304,7 +304,7 @@ void check_numbers(const Lines& lines) {
 
 /// `key:value`, or only `key` for a key that is absent or deleted.
 template <typename Part>
-Part part_of(const std::string& text, bool Part::*absence) {
+Part part_of(const std::string& text, bool Part::* absence) {
   const std::size_t colon = text.find(':');
   Part part;
   part.key = text.substr(0, colon);

@@ -1,4 +1,6 @@
 // The list of levels in docs/operations/upgrade.md is the table of features in the code.
+#include <fmt/format.h>
+
 #include <fstream>
 #include <regex>
 #include <string>
@@ -6,7 +8,6 @@
 #include <vector>
 
 #include <boost/test/unit_test.hpp>
-#include <fmt/format.h>
 
 #include "common/kv/feature_level.h"
 

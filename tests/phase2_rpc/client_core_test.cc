@@ -212,8 +212,7 @@ BOOST_AUTO_TEST_CASE(a_call_may_be_started_from_a_done) {
   const auto count_and_continue = [&](CallResult&&) {
     ++ended;
     for (int i = 0; i < 50; ++i) {
-      pair.client.start(
-          pair.now, call, [&](CallResult&&) { ++ended; }, pair.refusal);
+      pair.client.start(pair.now, call, [&](CallResult&&) { ++ended; }, pair.refusal);
     }
   };
   pair.client.start(pair.now, call, count_and_continue, pair.refusal);

@@ -101,7 +101,7 @@ BOOST_AUTO_TEST_CASE(a_done_may_be_empty_or_throw) {
   client.call(request_for(echo), forever, {});
   client.call(request_for(echo), Duration::min(), {});
   client.call(request_for(hold), forever, {});
-  client.call(echo, Text{}, {}, forever, static_cast<void (*)(Answered<Text> &&)>(nullptr));
+  client.call(echo, Text{}, {}, forever, static_cast<void (*)(Answered<Text>&&)>(nullptr));
   client.call(request_for(echo), forever, [](auto&&) { throw std::runtime_error{"no luck"}; });
   BOOST_TEST(serves(client));
   BOOST_TEST(errors.gets("the callback of a call failed: no luck"));

@@ -105,7 +105,8 @@ BOOST_AUTO_TEST_CASE(what_is_said_within_a_replica_has_no_receiver_if_another_re
   for (const Bytes& message : {pack(SetIncarnation{1}), pack(Progress{.diverged = true}),
                                pack(Booted{1}), pack(Applied{{1}}), pack(Complete{})}) {
     const Parts of_others = receivers_of(message, /*own=*/false);
-    BOOST_TEST(!(of_others.host_part || of_others.proposer || of_others.acceptor || of_others.learner));
+    BOOST_TEST(
+        !(of_others.host_part || of_others.proposer || of_others.acceptor || of_others.learner));
     const Parts own = receivers_of(message, /*own=*/true);
     BOOST_TEST((own.host_part || own.proposer || own.acceptor || own.learner));
   }

@@ -44,7 +44,7 @@ std::string link_to(const host::Descriptor& descriptor) {
 }  // namespace
 
 Result<NewFile> NewFile::create(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (::lstat(path.c_str(), &status) == 0) {
     return exists_already(path);
   }

@@ -34,9 +34,8 @@ std::vector<std::string> folders_to_compare(const fs::path& dir) {
       }
     }
   }
-  std::ranges::sort(folders, {}, [](const std::string& each) {
-    return std::pair{each.ends_with("etcd"), each};
-  });
+  std::ranges::sort(
+      folders, {}, [](const std::string& each) { return std::pair{each.ends_with("etcd"), each}; });
   folders.push_back(dir);
   return folders;
 }

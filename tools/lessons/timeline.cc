@@ -119,9 +119,8 @@ Timeline::Timeline(const LessonRun& run, std::uint32_t phase)
   read_scenes(run.lines, logs::SceneReader{/*free_lines=*/SIZE_MAX},
               [this](const logs::Scene& scene) { add_scene(scene); });
   add_messages();
-  std::ranges::stable_sort(rows_, {}, [](const NamedRow& each) {
-    return std::pair{each.row.at, each.rank};
-  });
+  std::ranges::stable_sort(rows_, {},
+                           [](const NamedRow& each) { return std::pair{each.row.at, each.rank}; });
 }
 
 void Timeline::add_scene(const logs::Scene& scene) {

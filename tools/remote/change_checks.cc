@@ -143,8 +143,8 @@ std::optional<Objection> objection_to_default_limits(const ClusterView& view) {
 std::optional<Objection> objection_to_upgrade(const ChangeRequest& request,
                                               const ClusterView& view) {
   const FeatureLevel level = request.level != 0 ? request.level : supported_level(view).by_all;
-  const bool brings_limits =
-      !has(view.feature_level, Feature::default_memory_limit) && has(level, Feature::default_memory_limit);
+  const bool brings_limits = !has(view.feature_level, Feature::default_memory_limit) &&
+                             has(level, Feature::default_memory_limit);
   for (const MemberView& member : view.members) {
     if ((request.level == 0 || brings_limits) && member.is_member && level_max_of(member) == 0) {
       return temporary_objection(member.why_missing() +

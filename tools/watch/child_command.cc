@@ -36,7 +36,7 @@ struct InheritedSignals {
     sigprocmask(SIG_BLOCK, nullptr, &blocked);
     sigemptyset(&ignored);
     for (const int signal : signals_passed_on) {
-      struct sigaction action {};
+      struct sigaction action{};
       if (::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN) {
         sigaddset(&ignored, signal);
       }

@@ -77,8 +77,8 @@ class StoreCalls::Attempts {
   std::vector<Ended> run() {
     const Instant now = host::run_now();
     for (std::size_t position = 0; position < due_.size(); ++position) {
-      const bool follows_failure =
-          position > 0 && position == servers_asked_ && (has_failure_ || client(position - 1).last_failure());
+      const bool follows_failure = position > 0 && position == servers_asked_ &&
+                                   (has_failure_ || client(position - 1).last_failure());
       if (now >= due_[position] || follows_failure) {
         start(position, now);
       }
@@ -101,8 +101,8 @@ class StoreCalls::Attempts {
     const auto on_result = [ended = ended_, position, now](rpc::CallResult&& result) {
       ended->push_back({position, now, std::move(result)});
     };
-    numbers_.emplace_back(
-        position, client(position).call(is_first ? plan_.first : plan_.later, until_ - now, on_result));
+    numbers_.emplace_back(position, client(position).call(is_first ? plan_.first : plan_.later,
+                                                          until_ - now, on_result));
     // A silent server is asked again: it may have passed the request to a leader that has died.
     due_[position] = now + (is_first ? plan_.wait : Duration{}) + plan_.timeout / 2;
     servers_asked_ = std::max(servers_asked_, position + 1);

@@ -59,10 +59,8 @@ std::string line_of(const Change& change) {
 
 ResumingWatch::Calls calls_by(StoreCalls& store) {
   return {.watch = [&store](const WatchRequest& request) { return store.watch(request); },
-          .scan =
-              [&store](const std::string& prefix, std::uint64_t from) {
-                return store.call(rpc::kv_scan, {prefix, from});
-              },
+          .scan = [&store](const std::string& prefix,
+                           std::uint64_t from) { return store.call(rpc::kv_scan, {prefix, from}); },
           .read = {},
           .read_many = [&store](std::span<const std::string> keys) { return store.get_all(keys); }};
 }

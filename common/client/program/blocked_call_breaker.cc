@@ -13,7 +13,7 @@
 namespace kv::client {
 
 BlockedCallBreaker::BlockedCallBreaker(int stop) : done_(eventfd(0, EFD_CLOEXEC)) {
-  struct sigaction action {};  // without SA_RESTART
+  struct sigaction action{};  // without SA_RESTART
   action.sa_handler = [](int) {};
   check(sigaction(SIGURG, &action, nullptr) == 0);
   try {

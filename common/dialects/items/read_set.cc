@@ -54,9 +54,8 @@ ReadSet::Read ReadSet::add(const Read& read) {
 void ReadSet::drop_values() {
   ReadSet keys{records_.hash_function().seed};
   keys.records_.reserve(size());
-  each([&keys](const Read& read) {
-    keys.add({read.key, std::nullopt, read.revision, read.guard});
-  });
+  each(
+      [&keys](const Read& read) { keys.add({read.key, std::nullopt, read.revision, read.guard}); });
   *this = std::move(keys);
 }
 

@@ -28,8 +28,7 @@ bool push_field(lua_State* lua, const char* name, int type) {
 /// With blanks for line ends.
 Bytes one_line(ByteView text) {
   Bytes line{text};
-  std::ranges::replace_if(
-      line, [](char byte) { return byte == '\r' || byte == '\n'; }, ' ');
+  std::ranges::replace_if(line, [](char byte) { return byte == '\r' || byte == '\n'; }, ' ');
   return line;
 }
 

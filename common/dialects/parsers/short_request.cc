@@ -83,7 +83,7 @@ std::size_t short_head_bytes(ByteView bytes, char kind, std::size_t& number) {
   if (bytes.size() < key_at) {
     return false;
   }
-  const auto is_named = [bytes](const char(&name)[4]) {  // in any letter case
+  const auto is_named = [bytes](const char (&name)[4]) {  // in any letter case
     return (bytes[name_at] | 0x20) == name[0] && (bytes[name_at + 1] | 0x20) == name[1] &&
            (bytes[name_at + 2] | 0x20) == name[2];
   };

@@ -105,7 +105,7 @@ class SystemFile final : public File {
   }
 
   std::error_code size(std::uint64_t& bytes) const override {
-    struct stat status {};
+    struct stat status{};
     if (::fstat(descriptor_.number(), &status) != 0) {
       return last_error();
     }
@@ -123,7 +123,7 @@ class SystemFile final : public File {
 
   /// It doesn't ask for the file's times: after that, newer kernels update them at the next write.
   bool has_name() const {
-    struct statx status {};
+    struct statx status{};
     return ::statx(descriptor_.number(), "", AT_EMPTY_PATH, STATX_NLINK, &status) != 0 ||
            status.stx_nlink > 0;
   }
@@ -259,7 +259,7 @@ std::error_code SystemDisk::remove(const std::string& path) {
   if (::unlink(path.c_str()) != 0) {
     return last_error();
   }
-  struct stat status {};
+  struct stat status{};
   bool shrinks = file.open() && ::fstat(file.number(), &status) == 0 && status.st_nlink == 0 &&
                  status.st_size > large_bytes &&
                  !sync_directory(std::filesystem::path{path}.parent_path());
@@ -285,7 +285,7 @@ std::unique_ptr<DirectoryLock> SystemDisk::lock(const std::string& path) {
 
 /// Some shared folders report a size of 0.
 std::optional<std::uint64_t> SystemDisk::free_bytes(const std::string& directory) {
-  struct statvfs volume {};
+  struct statvfs volume{};
   if (::statvfs(directory.c_str(), &volume) != 0 || volume.f_blocks == 0) {
     return std::nullopt;
   }

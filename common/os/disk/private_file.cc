@@ -19,7 +19,7 @@ Error cannot_write(const std::string& path) {
 Result<Descriptor> open_private_file(const std::string& path) {
   constexpr mode_t mode = S_IRUSR | S_IWUSR;
   Descriptor file{::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, mode)};
-  struct stat status {};
+  struct stat status{};
   if (!file.open() || ::fstat(file.number(), &status) != 0) {
     return Error{cannot_write(path).message + ". Name a file in an existing, writable folder"};
   }

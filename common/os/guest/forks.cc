@@ -28,7 +28,7 @@ struct MarkedDescriptor {
   /// Another thread may reuse the number during this call. That is safe, because its file has
   /// another inode. ThreadSanitizer would report fstat() as a race, so this calls fstatat().
   bool is_closed() const {
-    struct stat now {};
+    struct stat now{};
     return ::fstatat(number, "", &now, AT_EMPTY_PATH) != 0 || now.st_dev != device ||
            now.st_ino != inode;
   }

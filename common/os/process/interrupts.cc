@@ -17,7 +17,7 @@ std::atomic<int> first_interrupt{0};
 std::atomic<Duration> extra_time{};
 
 void set_handler(int signal, void (*handler)(int), struct sigaction* before = nullptr) {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = handler;
   action.sa_flags = SA_RESTART | SA_NODEFER;
   ::sigaction(signal, &action, before);

@@ -21,8 +21,8 @@ class Interrupts {
   bool came() const;
 
  private:
-  struct sigaction interrupt_before_ {};
-  struct sigaction terminate_before_ {};
+  struct sigaction interrupt_before_{};
+  struct sigaction terminate_before_{};
 };
 
 /// How long a program may take to print its results after a signal.

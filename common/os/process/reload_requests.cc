@@ -30,7 +30,7 @@ constexpr Duration connect_period = std::chrono::milliseconds{20};
 /// Containers that share a network also share these names, and their servers may have the same
 /// process ID. So the name includes the namespace of the ID.
 std::string socket_name(pid_t server) {
-  struct stat ids {};
+  struct stat ids{};
   const ino_t space = ::stat("/proc/self/ns/pid", &ids) == 0 ? ids.st_ino : 0;
   return "quintet-reload-" + std::to_string(space) + "-" + std::to_string(server);
 }

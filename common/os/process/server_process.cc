@@ -76,7 +76,7 @@ int send_notification(std::string_view name, const std::string& text) {
 }  // namespace
 
 bool is_ignored(int signal) {
-  struct sigaction now {};
+  struct sigaction now{};
   return ::sigaction(signal, nullptr, &now) == 0 && now.sa_handler == SIG_IGN;
 }
 

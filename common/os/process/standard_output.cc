@@ -71,8 +71,7 @@ std::string_view error_line(std::initializer_list<std::string_view> parts, std::
   for (const std::string_view part : parts) {
     used += part.copy(buffer.data() + used, buffer.size() - 1 - used);
   }
-  std::ranges::replace_if(
-      buffer.first(used), [](unsigned char byte) { return byte < ' '; }, '?');
+  std::ranges::replace_if(buffer.first(used), [](unsigned char byte) { return byte < ' '; }, '?');
   buffer[used++] = '\n';
   return {buffer.data(), used};
 }

@@ -13,7 +13,7 @@ namespace {
 
 /// A second read would find nothing there, or wait for ever.
 bool is_read_once(const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   return ::stat(path.c_str(), &file) == 0 && !S_ISREG(file.st_mode) && !S_ISDIR(file.st_mode);
 }
 

@@ -9,7 +9,7 @@ std::uint64_t ReplicaCounts::answered() const {
   return sum_of(answers, &Counter::read);
 }
 
-std::uint64_t ReplicaCounts::sum(Counter Peer::*of) const {
+std::uint64_t ReplicaCounts::sum(Counter Peer::* of) const {
   return sum_of(peers, [of](const Peer& each) { return (each.*of).read(); });
 }
 

@@ -53,7 +53,7 @@ struct ReplicaCounts {
   Peer& peer(NodeId node) { return peers[node.value < nodes_max ? node.value : 0]; }
   std::uint64_t answered() const;
   /// Sums a counter over all peers.
-  std::uint64_t sum(Counter Peer::*of) const;
+  std::uint64_t sum(Counter Peer::* of) const;
   /// Returns a number that rises with every event after which the totals should be logged again.
   std::uint64_t activity() const;
 };

@@ -54,8 +54,7 @@ void warn_program(const std::string& why) {
 
 void ReplicaHost::TurnRunner::call(const Done& done, const Reply& reply) const {
   if (done) {
-    run_callback(
-        *this, [&] { done(reply); }, warn_program);
+    run_callback(*this, [&] { done(reply); }, warn_program);
   }
 }
 

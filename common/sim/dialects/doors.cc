@@ -45,7 +45,8 @@ class Doors::Door final : public Service {
  public:
   Door(Doors& all_doors, NodeId node, Observer observer = {})
       : runner(*this,
-               {.post = [&all_doors](std::function<void()> task) { all_doors.after({}, std::move(task)); },
+               {.post = [&all_doors](
+                            std::function<void()> task) { all_doors.after({}, std::move(task)); },
                 .now = [&all_doors] { return all_doors.world_.now(); },
                 .seed = all_doors.random_.next(),
                 .replay_above_bytes = all_doors.random_.chance(0.5) ? 0 : program_bytes_max}),
@@ -76,7 +77,8 @@ class Doors::Door final : public Service {
     if (!feeds_.empty()) {
       feeds_.back().suspend("the process has ended");
     }
-    feeds_.emplace_back(all_doors_.random_.chance(0.3) ? short_history_bytes : history_bytes_default);
+    feeds_.emplace_back(all_doors_.random_.chance(0.3) ? short_history_bytes
+                                                       : history_bytes_default);
   }
 
   dialects::Runner runner;
@@ -91,7 +93,9 @@ class Doors::Door final : public Service {
 class Doors::Connection final : private dialects::Owner {
  public:
   Connection(Doors& all_doors, Door& door)
-      : all_doors_(all_doors), door_(door), conversation_(all_doors.server_, {.id = all_doors.connections_.size()}) {}
+      : all_doors_(all_doors),
+        door_(door),
+        conversation_(all_doors.server_, {.id = all_doors.connections_.size()}) {}
 
   void ask(const std::vector<Words>& commands, Then then) {
     wanted_ = commands.size();
@@ -244,9 +248,9 @@ void Doors::submit(NodeId node, const Command& command, Service::Done done, std:
     world_.marks.emplace("a script's commands are replayed;");
   }
   if (const Attempt& attempt = program.attempt; attempt.id != 0) {
-    world_.marks.emplace(attempt.wants_all_keys      ? "a reservation for all keys;"
+    world_.marks.emplace(attempt.wants_all_keys            ? "a reservation for all keys;"
                          : attempt.keys_to_reserve.empty() ? "a conflict;"
-                                                     : "a reservation;");
+                                                           : "a reservation;");
   }
 }
 

@@ -58,7 +58,8 @@ class LinePipelines::Client final : public dialects::LineOwner {
 
  private:
   bool is_connected() const {
-    return process_.host != nullptr && pipelines_.doors_.process_of(node_).number == process_.number;
+    return process_.host != nullptr &&
+           pipelines_.doors_.process_of(node_).number == process_.number;
   }
 
   /// Draws the next request, which is usually of the same kind as the previous one. In a pipeline,
@@ -106,12 +107,12 @@ class LinePipelines::Client final : public dialects::LineOwner {
     Revision& of_key = revisions_[request.key];
     const Revision before = writes && orders_all_keys_ ? highest_ : of_key;
     if (reply.revision < before + (writes ? 1 : 0)) {
-      pipelines_.fail("client " + name_ + "'s request " + std::string{name_of(request.verb)} + " " +
-                 request.key + " was answered with revision " + std::to_string(reply.revision) +
-                 ", which is too low after an earlier answer with revision " +
-                 std::to_string(before) +
-                 (writes ? "; a write must get a higher revision"
-                         : "; a read must get at least that revision"));
+      pipelines_.fail(
+          "client " + name_ + "'s request " + std::string{name_of(request.verb)} + " " +
+          request.key + " was answered with revision " + std::to_string(reply.revision) +
+          ", which is too low after an earlier answer with revision " + std::to_string(before) +
+          (writes ? "; a write must get a higher revision"
+                  : "; a read must get at least that revision"));
     }
     of_key = reply.revision;
     highest_ = std::max(highest_, reply.revision);

@@ -96,7 +96,8 @@ void PositionTrials::draw_past(std::uint32_t nodes) {
   stamp.now_ms -= 3 * step_ms;
   stamp.feature_level = random_.chance(0.3) ? first_feature_level : newest_feature_level;
   Store lost;
-  lost.raise_revision_to(has(stamp.feature_level, Feature::revision_epochs) ? 0 : counted_in_the_past);
+  lost.raise_revision_to(has(stamp.feature_level, Feature::revision_epochs) ? 0
+                                                                            : counted_in_the_past);
   write_past(lost, stamp);
 
   stamp.now_ms += step_ms;

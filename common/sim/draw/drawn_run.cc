@@ -16,7 +16,7 @@ namespace {
 /// The features that change a run's kind of load. A seed chooses among them only if the command
 /// line names no feature.
 constexpr RunFeatures workloads{RunFeature::commands, RunFeature::operated, RunFeature::restores,
-                             RunFeature::volumes, RunFeature::ailing};
+                                RunFeature::volumes, RunFeature::ailing};
 constexpr double workload_chance = 0.2;
 constexpr double defaults_chance = 0.7;
 constexpr double full_load_chance = 0.1;
@@ -61,15 +61,15 @@ NetworkConfig without_faults(const NetworkConfig& network) {
 /// restore.
 bool continues_after_restore(RunFeatures features) {
   return features.has(RunFeature::restores) &&
-         features.has_any({RunFeature::commands, RunFeature::operated, RunFeature::volumes, RunFeature::ailing,
-                           RunFeature::disk_faults});
+         features.has_any({RunFeature::commands, RunFeature::operated, RunFeature::volumes,
+                           RunFeature::ailing, RunFeature::disk_faults});
 }
 
 ProtocolTraits traits_of_run(const DrawOptions& options, RunFeatures features) {
   const ProtocolTraits usual = options.traits(features);
-  return continues_after_restore(features) ? traits_after_restore(usual)
+  return continues_after_restore(features)    ? traits_after_restore(usual)
          : features.has(RunFeature::restores) ? traits_of_restores(usual)
-                                           : usual;
+                                              : usual;
 }
 
 /// Makes a run cheaper: shortens long values, and limits the number of operations after the last
@@ -90,7 +90,8 @@ void lighten(Scenario& scenario, RunFeatures features) {
   }
 }
 
-Scenario draw_load_and_faults(const ProtocolTraits& traits, RunFeatures features, std::uint64_t seed) {
+Scenario draw_load_and_faults(const ProtocolTraits& traits, RunFeatures features,
+                              std::uint64_t seed) {
   Scenario scenario = draw_scenario(traits, seed);
   if (!features.has(RunFeature::network_faults)) {
     std::erase_if(scenario.faults, strikes_network);
@@ -115,9 +116,9 @@ void keep_messages_in_order(NetworkConfig& network, std::uint64_t seed) {
 }
 
 VolumeLoad volume_load_of(RunFeatures features) {
-  return features.has(RunFeature::ailing)                          ? VolumeLoad::kept
+  return features.has(RunFeature::ailing)                             ? VolumeLoad::kept
          : (features & workloads) == RunFeatures{RunFeature::volumes} ? VolumeLoad::alone
-                                                                : VolumeLoad::shared;
+                                                                      : VolumeLoad::shared;
 }
 
 }  // namespace
@@ -138,7 +139,8 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   RunFeatures features = draw_features(options, seed);
   const ProtocolTraits traits = traits_of_run(options, features);
   Scenario scenario = draw_load_and_faults(traits, features, seed);
-  if ((features & workloads) == RunFeatures{RunFeature::ailing} && features.has(RunFeature::defaults)) {
+  if ((features & workloads) == RunFeatures{RunFeature::ailing} &&
+      features.has(RunFeature::defaults)) {
     if (std::optional<Scenario> overload = draw_overload(scenario, traits, seed)) {
       features.set(RunFeature::network_faults, false);
       features.set(RunFeature::disk_faults, true);
@@ -165,8 +167,9 @@ DrawnRun draw_run(const DrawOptions& options, std::uint64_t seed) {
   scenario.follows_restore = continues_after_restore(features);
 
   // The summary counts a run under a kind of fault only if its scenario really has such a fault.
-  features.set(RunFeature::network_faults, std::ranges::any_of(scenario.faults, strikes_network) ||
-                                            scenario.weather != without_faults(scenario.weather));
+  features.set(RunFeature::network_faults,
+               std::ranges::any_of(scenario.faults, strikes_network) ||
+                   scenario.weather != without_faults(scenario.weather));
   features.set(RunFeature::disk_faults, std::ranges::any_of(scenario.faults, strikes_disk));
   return {features, std::move(scenario)};
 }

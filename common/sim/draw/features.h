@@ -55,7 +55,9 @@ class RunFeatures {
   bool operator==(const RunFeatures&) const = default;
 
  private:
-  static constexpr unsigned bit_of(RunFeature feature) { return 1U << static_cast<unsigned>(feature); }
+  static constexpr unsigned bit_of(RunFeature feature) {
+    return 1U << static_cast<unsigned>(feature);
+  }
 
   unsigned bits_ = 0;
 };
@@ -63,7 +65,7 @@ class RunFeatures {
 /// A scenario file can't express these features. To repeat a run from such a file, the command line
 /// must name them by their flags.
 inline constexpr RunFeatures features_beside_scenario{RunFeature::commands, RunFeature::operated,
-                                                   RunFeature::restores, RunFeature::apart};
+                                                      RunFeature::restores, RunFeature::apart};
 
 /// Returns " commands apart", for example, with `prefix` before each name.
 std::string names_of(RunFeatures features, std::string_view prefix = "");

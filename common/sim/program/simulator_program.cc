@@ -19,8 +19,8 @@ namespace {
 ProtocolTraits traits_of_all_runs(const DrawOptions& draw, RunFeatures possible) {
   ProtocolTraits traits = draw.traits(possible);
   std::vector<RareBranch>& branches = traits.branches;
-  branches =
-      possible.has(RunFeature::operated) ? with_common_branches(branches) : std::vector<RareBranch>{};
+  branches = possible.has(RunFeature::operated) ? with_common_branches(branches)
+                                                : std::vector<RareBranch>{};
   branches = dialects_sim::with_resp_branches(branches, possible.has(RunFeature::commands));
   if (possible.has(RunFeature::restores)) {
     const std::vector<RareBranch> more = traits_of_restores(traits).branches;

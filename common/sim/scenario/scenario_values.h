@@ -103,7 +103,7 @@ inline bool read(std::string_view text, Span& value) {
 }
 
 template <typename Enum>
-requires std::is_enum_v<Enum>
+  requires std::is_enum_v<Enum>
 bool read(std::string_view text, Enum& value) {
   const std::optional<Enum> known = named<Enum>(text);
   value = known.value_or(value);
@@ -167,7 +167,8 @@ inline std::string example(std::string_view, const Span&) {
 }
 
 template <typename Enum>
-requires std::is_enum_v<Enum> std::string example(std::string_view, Enum) {
+  requires std::is_enum_v<Enum>
+std::string example(std::string_view, Enum) {
   std::string all;
   for (std::size_t i = 0; i <= static_cast<std::size_t>(last_of(Enum{})); ++i) {
     all.append(all.empty() ? "" : "|").append(name_of(static_cast<Enum>(i)));
@@ -197,7 +198,8 @@ inline std::string format(const Span& value) {
 }
 
 template <typename Enum>
-requires std::is_enum_v<Enum> std::string format(Enum value) {
+  requires std::is_enum_v<Enum>
+std::string format(Enum value) {
   return std::string{name_of(value)};
 }
 

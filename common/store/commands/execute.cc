@@ -296,7 +296,8 @@ Reply run_scan(const Command& command, Items& items, const Basis& basis, std::ui
 // --- keys ----------------------------------------------------------------------------------------
 
 void add_owners(const Program& program, std::vector<std::string>& keys) {
-  keys.insert(keys.end(), program.attempt.keys_to_reserve.begin(), program.attempt.keys_to_reserve.end());
+  keys.insert(keys.end(), program.attempt.keys_to_reserve.begin(),
+              program.attempt.keys_to_reserve.end());
   for (const Question& question : program.questions) {
     if (question.kind != Question::Kind::totals) {
       keys.emplace_back(question.kind == Question::Kind::list ? "" : owner_of(question.text));

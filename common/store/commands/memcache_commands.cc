@@ -92,7 +92,9 @@ void store(MemcacheCall& call) {
       return call.line("NOT_STORED");
     }
     if (!call.insert_data(call[1], *old, verb == "append" ? old->value.size() : 0)) {
-      return call.line(has(call.items.basis().feature_level, Feature::long_append_not_stored) ? "NOT_STORED" : "SERVER_ERROR object too large for cache");
+      return call.line(has(call.items.basis().feature_level, Feature::long_append_not_stored)
+                           ? "NOT_STORED"
+                           : "SERVER_ERROR object too large for cache");
     }
     return call.line("STORED");
   }

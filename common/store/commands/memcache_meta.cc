@@ -234,7 +234,9 @@ void meta_set(MemcacheCall& call) {
     call.items.put(meta.key, item);
   }
   if (!fits) {
-    return has(call.items.basis().feature_level, Feature::long_append_not_stored) ? answer_without(call, meta, "NS") : call.line("SERVER_ERROR object too large for cache");
+    return has(call.items.basis().feature_level, Feature::long_append_not_stored)
+               ? answer_without(call, meta, "NS")
+               : call.line("SERVER_ERROR object too large for cache");
   }
   answer_usual(call, meta, item);
 }

@@ -60,7 +60,8 @@ bool run_job(ByteView& recording, Workspace& items) {
     answer.clear();
     run_request(request, items, words, answer);
   }
-  return bytes.empty() && !recording.empty() && has(items.basis().feature_level, Feature::shortest_commits);
+  return bytes.empty() && !recording.empty() &&
+         has(items.basis().feature_level, Feature::shortest_commits);
 }
 
 /// Returns the writes of all jobs, with the revisions that they had at the front door. Nothing if

@@ -50,7 +50,8 @@ void run_memcache(const Request& request, Workspace& items, std::vector<ByteView
   if (has_noreply) {
     answer.clear();
   }
-  if (has(items.basis().feature_level, Feature::silent_refusal_erases) && items.overfills()) [[unlikely]] {
+  if (has(items.basis().feature_level, Feature::silent_refusal_erases) && items.overfills())
+      [[unlikely]] {
     erase_if_silent(request, items, words, answer);
   }
   items.budget().spend_from_level_2(answer.size() * work_of_an_answer_byte);

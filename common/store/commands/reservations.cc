@@ -58,7 +58,8 @@ bool violates_reservation(Workspace& items, const Attempt& attempt) {
     return false;
   }
   const std::vector<Bytes> keys = items.written_keys();
-  if (items.basis().is_all_reserved && has(items.basis().feature_level, Feature::wide_reservations) &&
+  if (items.basis().is_all_reserved &&
+      has(items.basis().feature_level, Feature::wide_reservations) &&
       (!keys.empty() || items.has_flushed()) && is_older_holder_of_all(items, attempt)) {
     return true;
   }
@@ -69,7 +70,8 @@ bool violates_reservation(Workspace& items, const Attempt& attempt) {
 
 bool reserve_keys(Workspace& items, const Attempt& attempt, std::uint64_t now_ms) {
   const bool renews = has(items.basis().feature_level, Feature::wide_reservations);
-  const std::uint64_t lives_ms = attempt.wants_long_reservation ? long_reservation_ms : reservation_ms;
+  const std::uint64_t lives_ms =
+      attempt.wants_long_reservation ? long_reservation_ms : reservation_ms;
   Bytes seniority;
   write_varint(seniority, attempt.since_ms);
   write_varint(seniority, attempt.id);
@@ -80,8 +82,8 @@ bool reserve_keys(Workspace& items, const Attempt& attempt, std::uint64_t now_ms
     had_some = had_some || is_own;
     must_wait = must_wait || is_older(holder, attempt);
     if (is_own ? renews : !is_older(holder, attempt)) {
-      items.write(key,
-                  stored({.value = seniority, .ends_ms = std::max(items.now_ms(), now_ms) + lives_ms}));
+      items.write(key, stored({.value = seniority,
+                               .ends_ms = std::max(items.now_ms(), now_ms) + lives_ms}));
     }
   });
   return renews && had_some && !must_wait;

@@ -20,7 +20,7 @@ struct ReplicaProgress {
 /// Returns the protocol's own `gauges`, followed by one gauge for each field of ReplicaProgress.
 inline std::vector<host::ReplicaGauge> with_progress(ReplicaProgress (*read)(const Replica&),
                                                      std::vector<host::ReplicaGauge> gauges) {
-  const auto add = [&](const char* name, const char* help, std::uint64_t ReplicaProgress::*field) {
+  const auto add = [&](const char* name, const char* help, std::uint64_t ReplicaProgress::* field) {
     gauges.push_back({name, help, [read, field](const Replica& replica) {
                         return static_cast<double>(read(replica).*field);
                       }});

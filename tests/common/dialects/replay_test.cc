@@ -106,7 +106,8 @@ constexpr const char* raise_score =
 BOOST_AUTO_TEST_CASE(commands_give_the_items_and_events_that_values_and_pages_give) {
   World replayed;
   World whole{program_bytes_max};
-  whole.store.level = level_of(Feature::commits_with_commands);  // which sends values and pages whenever they fit
+  whole.store.level =
+      level_of(Feature::commits_with_commands);  // which sends values and pages whenever they fit
   replayed.store.tick_ms = whole.store.tick_ms = 1;
   Random random{64};
   for (int i = 0; i < 400; ++i) {

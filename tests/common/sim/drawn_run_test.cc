@@ -16,8 +16,8 @@ using sim::RunFeature;
 using sim::RunFeatures;
 
 constexpr std::uint64_t drawn_seeds = 300;
-constexpr RunFeatures all_workloads{RunFeature::commands, RunFeature::operated, RunFeature::restores,
-                                 RunFeature::volumes, RunFeature::ailing};
+constexpr RunFeatures all_workloads{RunFeature::commands, RunFeature::operated,
+                                    RunFeature::restores, RunFeature::volumes, RunFeature::ailing};
 
 sim::DrawOptions naming(RunFeatures named) {
   const auto traits = [](RunFeatures features) {

@@ -128,9 +128,7 @@ void a_flaw_is_found_and_shrunk(Flaw flaw, std::string_view invariant) {
     BOOST_TEST(found.said.contains(words), found.said);
   }
   BOOST_REQUIRE(!fs::is_empty(folder.path));
-  const fs::path file = fs::directory_iterator {
-    folder.path
-    } -> path();
+  const fs::path file = fs::directory_iterator{folder.path}->path();
   const auto parsed = sim::parse_scenario(text_of(file));
   const auto* scenario = std::get_if<sim::Scenario>(&parsed);
   BOOST_REQUIRE(scenario != nullptr);

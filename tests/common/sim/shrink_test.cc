@@ -43,8 +43,8 @@ BOOST_AUTO_TEST_CASE(shrinking_removes_the_faults_and_load_that_the_failure_does
 
 BOOST_AUTO_TEST_CASE(shrinking_keeps_everything_that_the_failure_needs) {
   const Scenario scenario = with_faults(5);
-  const auto shrunk = sim::shrink(
-      scenario, [&](const Scenario& candidate) { return candidate == scenario; }, 1000);
+  const auto shrunk =
+      sim::shrink(scenario, [&](const Scenario& candidate) { return candidate == scenario; }, 1000);
   BOOST_TEST((shrunk.scenario == scenario));
 }
 

@@ -61,8 +61,7 @@ struct FeedWriter {
 struct LetterReader {
   LetterReader(ChangeFeed& feed, char last)
       : letter(last),
-        reader(
-            feed, [] {}, [this](const ChangeView& each) { return needs(each.kind, each.key); }) {
+        reader(feed, [] {}, [this](const ChangeView& each) { return needs(each.kind, each.key); }) {
     reader.add_topic(Topic::of_channel("", true));
     reader.add_topic(Topic::of_channel("a", true));  // so some messages fit twice
   }

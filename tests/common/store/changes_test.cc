@@ -156,21 +156,11 @@ BOOST_AUTO_TEST_CASE(an_expiry_shows_once_however_the_item_goes) {
   const std::vector<std::function<void(WatchedStore&)>> ways{
       [](WatchedStore& world) { world.apply({.key = "k"}); },
       [](WatchedStore& world) { world.put("k", "new"); },
-      [](WatchedStore& world) {
-        world.run({{{"set", "k", "new"}}});
-      },
-      [](WatchedStore& world) {
-        world.run({{{"setnx", "k", "new"}}});
-      },
-      [](WatchedStore& world) {
-        world.run({{{"keys", "*"}, {"set", "k", "new"}}});
-      },
-      [](WatchedStore& world) {
-        world.run({{{"keys", "*"}}});
-      },
-      [](WatchedStore& world) {
-        world.run({{{"set", "other", "sweeps"}}});
-      }};
+      [](WatchedStore& world) { world.run({{{"set", "k", "new"}}}); },
+      [](WatchedStore& world) { world.run({{{"setnx", "k", "new"}}}); },
+      [](WatchedStore& world) { world.run({{{"keys", "*"}, {"set", "k", "new"}}}); },
+      [](WatchedStore& world) { world.run({{{"keys", "*"}}}); },
+      [](WatchedStore& world) { world.run({{{"set", "other", "sweeps"}}}); }};
   for (const auto& way : ways) {
     WatchedStore world;
     world.put("k", "old", 5);

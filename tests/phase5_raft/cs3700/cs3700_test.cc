@@ -20,7 +20,7 @@ std::uint64_t seeds() {
 using Results = std::vector<Cs3700Result>;
 
 template <typename Value>
-std::vector<double> sorted(const Results& results, Value Cs3700Result::*field) {
+std::vector<double> sorted(const Results& results, Value Cs3700Result::* field) {
   std::vector<double> values;
   for (const Cs3700Result& each : results) {
     values.push_back(static_cast<double>(each.*field));
@@ -30,7 +30,7 @@ std::vector<double> sorted(const Results& results, Value Cs3700Result::*field) {
 }
 
 template <typename Value>
-double median(const Results& results, Value Cs3700Result::*field) {
+double median(const Results& results, Value Cs3700Result::* field) {
   return sorted(results, field)[results.size() / 2];
 }
 

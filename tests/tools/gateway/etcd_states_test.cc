@@ -38,10 +38,10 @@ BOOST_AUTO_TEST_CASE(no_write_passes_the_quota) {
   for (const Command& write : std::vector<Command>{
            {.verb = Verb::compare_and_set, .key = "k", .value = "2", .expected = "1"},
            {.verb = Verb::compare_and_set,
-           .origin = {"c", 2},
-           .key = "k",
-           .value = "2",
-           .expected = "1"},
+            .origin = {"c", 2},
+            .key = "k",
+            .value = "2",
+            .expected = "1"},
            {.verb = Verb::erase, .origin = {"c", 2}, .key = "absent"},
            {.verb = Verb::put, .origin = {"c", 2}, .key = "k", .value = "2"},
            redis({{"incr", "k"}})}) {

@@ -18,8 +18,8 @@ std::vector<std::size_t> lengths_of_lines(const std::string& text, FileTally& ta
   const auto path = std::filesystem::temp_directory_path() / ("lines-" + std::to_string(getpid()));
   std::ofstream{path, std::ios::binary} << text;
   std::vector<std::size_t> lengths;
-  const Result<> read = read_lines(
-      path, [&](std::string_view line) { lengths.push_back(line.size()); }, tally);
+  const Result<> read =
+      read_lines(path, [&](std::string_view line) { lengths.push_back(line.size()); }, tally);
   BOOST_TEST(read.has_value(), read.error().message);
   std::filesystem::remove(path);
   return lengths;
@@ -53,8 +53,7 @@ BOOST_AUTO_TEST_CASE(an_overlong_line_is_skipped_and_counted) {
 
 BOOST_AUTO_TEST_CASE(reading_a_missing_file_fails_with_a_message) {
   FileTally tally;
-  const Result<> read = read_lines(
-      "/nowhere", [](std::string_view) {}, tally);
+  const Result<> read = read_lines("/nowhere", [](std::string_view) {}, tally);
   BOOST_TEST(!read.has_value());
   BOOST_TEST(!read.error().message.empty());
 }

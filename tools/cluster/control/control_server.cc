@@ -34,7 +34,7 @@ std::string socket_file_in(const Descriptor& folder) {
 
 /// It is the same for every path that leads to the folder.
 std::string abstract_socket_of(const Descriptor& folder) {
-  struct stat status {};
+  struct stat status{};
   ::fstat(folder.number(), &status);
   return '\0' + fmt::format("quintet-control-{}-{}", status.st_dev, status.st_ino);
 }

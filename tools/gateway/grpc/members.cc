@@ -19,8 +19,7 @@ constexpr const char* txn_method = "/etcdserverpb.KV/Txn";
 /// In one line, since it becomes a part of our answers.
 std::string words_of(const grpc::Status& status) {
   std::string words{cut_utf8(status.error_message(), why_bytes_max)};
-  std::ranges::replace_if(
-      words, [](unsigned char letter) { return letter < ' '; }, ' ');
+  std::ranges::replace_if(words, [](unsigned char letter) { return letter < ' '; }, ' ');
   return words.empty() ? "gRPC error " + std::to_string(status.error_code()) : words;
 }
 

@@ -104,8 +104,7 @@ Result<> Group::read(const std::string& path) {
   logged_.begin_file(path, tally_.lines);
   wall_ns_ = wall_time_of(path).value_or(wall_ns_);
   const std::uint64_t overlong = tally_.overlong;
-  Result<> read = read_lines(
-      path, [this](std::string_view text) { line(text); }, tally_);
+  Result<> read = read_lines(path, [this](std::string_view text) { line(text); }, tally_);
   if (tally_.overlong > overlong) {
     missed_.emplace_back(path + " has a line that is too long: the limit is " +
                              std::to_string(line_bytes_max >> 20) + " MiB. The line was skipped",

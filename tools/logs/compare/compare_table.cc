@@ -148,7 +148,7 @@ std::string missing_steps_text(std::vector<Row> rows, bool of_clusters, bool by_
     return it.experiment.is_complete() || it.has_replicas != of_clusters ||
            it.experiment.has_control != by_ctl;
   });
-  const auto unless_tried = [&rows](Experiment::Cell Experiment::*cell, const std::string& steps) {
+  const auto unless_tried = [&rows](Experiment::Cell Experiment::* cell, const std::string& steps) {
     const auto lacks = [cell](const Row& row) {
       return !Experiment::is_tried(row.experiment.*cell);
     };

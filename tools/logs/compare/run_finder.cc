@@ -352,8 +352,8 @@ void RunFinder::share_operations() {
     }
     const Folder& folder = folders_[join_.files()[operation.file].folder];
     const bool stays_here = operation.servers == no_run && stays[operation.file] &&
-                         operation.at >= folder.first_start.value_or(INT64_MIN) &&
-                         !join_.is_misaddressed(operation);
+                            operation.at >= folder.first_start.value_or(INT64_MIN) &&
+                            !join_.is_misaddressed(operation);
     const std::uint32_t run = stays_here ? folder.runs.front() : run_of(operation);
     for (const std::uint32_t other : folder.runs) {
       found_.runs[other].stores.try_emplace(operation.id, RunShare::elsewhere);
@@ -389,8 +389,9 @@ void RunFinder::share_histories() {
       continue;
     }
     // A new run leaves a person's history in the folder, and its store lacks those writes.
-    const bool is_older = !runs.contains(file) && history.wall_ns && folder.first_start &&
-                          *history.wall_ns / 1000 + history.last_call_ns / 1000 < *folder.first_start;
+    const bool is_older =
+        !runs.contains(file) && history.wall_ns && folder.first_start &&
+        *history.wall_ns / 1000 + history.last_call_ns / 1000 < *folder.first_start;
     if (is_older && !folder.runs.empty()) {
       found_.notes.push_back(history.path + " is left out: it ended before these servers started");
     }

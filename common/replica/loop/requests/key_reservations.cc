@@ -16,7 +16,8 @@ void KeyReservations::take_from(std::vector<ChangeBatch>& batches, Instant now) 
       if (reservation.holder != change.holder) {
         reservation = {.holder = change.holder, .since = now, .until = {}};
       }
-      reservation.until = now + std::chrono::milliseconds{std::min(change.lives_ms, long_reservation_ms)};
+      reservation.until =
+          now + std::chrono::milliseconds{std::min(change.lives_ms, long_reservation_ms)};
       has_reservations = true;
     }
   }

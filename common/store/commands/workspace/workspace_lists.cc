@@ -18,8 +18,8 @@ bool is_item_of(ByteView key, unsigned database) {
 /// store's time passes their end.
 Listing Workspace::list_stored(Scan scan) {
   const std::uint64_t latest_ms = basis_.now_ms != Stamp::time_unknown ? basis_.now_ms : UINT64_MAX;
-  const bool erases =
-      !has(basis_.feature_level, Feature::lists_by_database) || scan.database == Scan::every_database;
+  const bool erases = !has(basis_.feature_level, Feature::lists_by_database) ||
+                      scan.database == Scan::every_database;
   if (erases && items_.has_expired(latest_ms)) {
     now_ms();
     is_wide_ = is_wide_ || !std::exchange(erases_expired_, true);
