@@ -114,8 +114,8 @@ inline constexpr auto kv_scan = method_of<ScanRequest, KeyPage>(Verb::scan);
 inline constexpr Method<WatchRequest, WatchReply> kv_watch{
     .id = 22, .name = "kv.watch", .safety = Safety::idempotent};
 
-static_assert(std::ranges::count(verb_table, kv_watch.id,
-                                 [](const VerbSpec& spec) { return spec.method.id; }) == 0,
+static_assert(!std::ranges::contains(verb_table, kv_watch.id,
+                                     [](const VerbSpec& spec) { return spec.method.id; }),
               "kv.watch has this ID");
 
 }  // namespace kv::rpc

@@ -44,8 +44,10 @@ struct Membership {
   }
 
   bool joint() const { return !outgoing.empty(); }
-  bool votes(NodeId node) const { return has(voters, node) || has(outgoing, node); }
-  bool has_learner(NodeId node) const { return has(learners, node); }
+  bool votes(NodeId node) const {
+    return std::ranges::contains(voters, node) || std::ranges::contains(outgoing, node);
+  }
+  bool has_learner(NodeId node) const { return std::ranges::contains(learners, node); }
   bool includes(NodeId node) const { return votes(node) || has_learner(node); }
   /// Returns null if nothing is known about `node`.
   const MemberFacts* facts_of(NodeId node) const;
@@ -80,10 +82,6 @@ struct Membership {
   }
 
  private:
-  static bool has(const std::vector<NodeId>& nodes, NodeId node) {
-    return std::ranges::find(nodes, node) != nodes.end();
-  }
-
   template <typename Yes>
   static bool has_majority(const std::vector<NodeId>& nodes, Yes yes) {
     return static_cast<std::size_t>(std::ranges::count_if(nodes, yes)) >= majority(nodes.size());

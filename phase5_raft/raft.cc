@@ -23,7 +23,7 @@ namespace kv::raft {
 
 std::string_view name_of(Role role) {
   static constexpr std::array names{"follower", "pre_candidate", "candidate", "leader"};
-  return names.at(static_cast<std::size_t>(role));
+  return names.at(std::to_underlying(role));
 }
 
 Raft::Raft(NodeId self, Membership membership, const RaftOptions& options, StateSnapshots* state)

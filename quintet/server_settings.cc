@@ -108,7 +108,7 @@ std::vector<std::string> arguments_of(const Options& options) {
   add_addresses(arguments, options);
   add_security(arguments, options);
   add_timeouts(arguments, options);
-  arguments.words.insert(arguments.words.end(), options.flags.begin(), options.flags.end());
+  arguments.words.append_range(options.flags);
   return arguments.words;
 }
 

@@ -227,7 +227,7 @@ Result<> JepsenReader::take_event(const Event& event) {
     return {};
   }
   const std::optional<std::uint64_t> process = number_in<std::uint64_t>(event.process);
-  if (!process || std::ranges::count(event_types, event.type.text) == 0) {
+  if (!process || !std::ranges::contains(event_types, event.type.text)) {
     return Error{"an event needs a number as its process, and :invoke, :ok, :fail or :info"};
   }
   if (clock_ = clock_.value_or(event.clock); clock_ != event.clock) {

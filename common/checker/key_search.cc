@@ -413,7 +413,7 @@ class Search {
       return;
     }
     if (before.kind != Need::Kind::exactly || need.met_by(before.held) ||
-        std::ranges::find(passed, before.held) != passed.end()) {
+        std::ranges::contains(passed, before.held)) {
       return;  // a delete needs no chain, and a chain has no value twice
     }
     passed.push_back(before.held);

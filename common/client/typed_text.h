@@ -26,7 +26,7 @@ inline std::size_t previous_character(std::string_view text, std::size_t at) {
 constexpr bool is_word_byte(char byte) {
   return static_cast<unsigned char>(byte) >= 0x80 || (byte >= '0' && byte <= '9') ||
          (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
-         std::string_view{"*?_-.[]~="}.find(byte) != std::string_view::npos;
+         std::string_view{"*?_-.[]~="}.contains(byte);
 }
 
 /// The end of the word at or after `at`.

@@ -71,7 +71,7 @@ class Attempts {
     const bool wanders =
         !answers.empty() && !changed.empty() &&
         std::ranges::none_of(changed, [&](ByteView key) { return keys.contains(key); });
-    changed.insert(changed.end(), others.begin(), others.end());
+    changed.append_range(others);
     for (std::size_t i = 0; i < changed.size() && keys.size() < keys_max; ++i) {
       keys.emplace(changed[i]);
     }

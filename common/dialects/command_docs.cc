@@ -273,10 +273,10 @@ std::string_view type_of_argument(std::string_view name) {
   constexpr std::array<std::string_view, 13> integers{
       "amount",  "count",  "cursor",   "end",     "id",    "index", "milliseconds",
       "numkeys", "offset", "protover", "seconds", "start", "stop"};
-  if (std::ranges::find(keys, name) != keys.end()) {
+  if (std::ranges::contains(keys, name)) {
     return "key";
   }
-  if (std::ranges::find(integers, name) != integers.end()) {
+  if (std::ranges::contains(integers, name)) {
     return "integer";
   }
   if (name.starts_with("unix-")) {

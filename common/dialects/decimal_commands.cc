@@ -21,7 +21,7 @@ constexpr std::size_t decimal_bytes_max = 5120;  // the largest one has 4933 dig
 /// It can be infinite.
 std::optional<long double> decimal_of(ByteView text) {
   if (text.empty() || text.size() >= decimal_bytes_max || text.front() <= ' ' ||
-      text.find('\0') != ByteView::npos) {
+      text.contains('\0')) {
     return std::nullopt;
   }
   const PlainLocale locale;

@@ -104,7 +104,7 @@ void stats(commands::MemcacheCall& call) {
     return list_keys(call);
   }
   constexpr std::array<ByteView, 5> topics{"items", "slabs", "sizes", "settings", "conns"};
-  if (call.size() > 1 && std::ranges::find(topics, call[1]) == topics.end()) {
+  if (call.size() > 1 && !std::ranges::contains(topics, call[1])) {
     return call.line(call[1] == "reset" ? "RESET" : "ERROR");
   }
   if (call.size() == 1) {

@@ -183,7 +183,7 @@ bool Runner::collect_keys(Job& first) {
   for (const Job* job = &first; job != nullptr; job = job->next) {
     writes = writes || (job->is_eval ? writer_like(*job) == job->script : !job->keys.empty());
     if (job != &first) {
-      first.keys.insert(first.keys.end(), job->keys.begin(), job->keys.end());
+      first.keys.append_range(job->keys);
     }
   }
   return writes;
@@ -222,7 +222,7 @@ bool Runner::hold_keys(Group& group, std::span<const Bytes> keys) {
   }
   busy.resize(std::min(busy.size(), further_lines_max));
   for (Job* job : std::exchange(group.jobs, {})) {
-    job->keys.insert(job->keys.end(), busy.begin(), busy.end());
+    job->keys.append_range(busy);
     lines_.wait(*job);
   }
   return false;

@@ -35,9 +35,7 @@ class ScriptList {
 
   std::size_t size() const { return scripts_.size(); }
   std::uint64_t bytes() const { return bytes_; }
-  bool has(ByteView name) const {
-    return std::ranges::find(scripts_, name, &Listed::name) != scripts_.end();
-  }
+  bool has(ByteView name) const { return std::ranges::contains(scripts_, name, &Listed::name); }
 
   void add(ByteView name, std::uint64_t bytes) {
     scripts_.push_back({name, bytes});

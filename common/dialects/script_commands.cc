@@ -29,7 +29,7 @@ Result<> read_script_flags(ByteView flags, Script& script) {
                                           "allow-cross-slot-keys"};
   while (!flags.empty()) {
     const ByteView flag = take_until(flags, ',');
-    if (std::ranges::find(known, flag) == known.end()) {
+    if (!std::ranges::contains(known, flag)) {
       return Error{"ERR Unexpected flag in script shebang: " + std::string{flag}};
     }
     script.may_write = script.may_write && flag != "no-writes";

@@ -1,6 +1,7 @@
 #include "common/kv/change.h"
 
 #include <array>
+#include <utility>
 
 #include "common/core/buffered_append.h"
 #include "common/core/number_text.h"
@@ -28,7 +29,7 @@ std::optional<Position> position_of(std::string_view text) {
 std::string_view name_of(ChangeKind kind) {
   constexpr std::array<std::string_view, static_cast<std::size_t>(last_of(ChangeKind{})) + 1> names{
       "put", "modify", "delete", "expire", "flush", "reload", "loaded", "message", "notice"};
-  return names[static_cast<std::size_t>(kind)];
+  return names[std::to_underlying(kind)];
 }
 
 ChangeView change_of(ByteView key, std::optional<ByteView> stored, Revision revision) {

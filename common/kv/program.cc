@@ -1,6 +1,7 @@
 #include "common/kv/program.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/core/buffered_append.h"
 #include "common/core/hash.h"
@@ -109,7 +110,7 @@ void read_questions(ProgramReader& reader, Program& program) {
   program.questions.resize(reader.count());
   for (Question& question : program.questions) {
     const std::uint64_t kind = reader.number();
-    reader.expect(kind <= static_cast<std::uint64_t>(Question::Kind::revisions));
+    reader.expect(kind <= std::to_underlying(Question::Kind::revisions));
     question.kind = static_cast<Question::Kind>(kind);
     question.text = reader.text();
     question.version = reader.number();

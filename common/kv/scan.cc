@@ -1,6 +1,7 @@
 #include "common/kv/scan.h"
 
 #include <array>
+#include <utility>
 
 #include "common/core/varint.h"
 #include "common/kv/items/stored_key.h"
@@ -39,7 +40,7 @@ std::optional<Scan> scan_of(ByteView bytes) {
   }
   const auto [from, keys_max, bits, now_ms, kind, database, overdue_ms] = numbers;
   const std::uint64_t which = bits & ~limits_values_bit;
-  if (which > static_cast<std::uint64_t>(Scan::Which::due) ||
+  if (which > std::to_underlying(Scan::Which::due) ||
       kind > static_cast<std::uint64_t>(last_of(ItemKind{})) + 1 ||
       (database >= databases && database != Scan::every_database)) {
     return std::nullopt;

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 namespace kv {
 
@@ -132,7 +133,7 @@ inline constexpr auto verb_table = [] {
 
 /// `verb` must be at most last_of(). Decoders check that.
 constexpr const VerbSpec& spec_of(Verb verb) {
-  return verb_table[static_cast<std::size_t>(verb)];
+  return verb_table[std::to_underlying(verb)];
 }
 
 constexpr std::string_view name_of(Verb verb) {

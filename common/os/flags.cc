@@ -370,7 +370,7 @@ void Flags::topic(const std::string& heading) {
   const std::string group = heading.empty() ? other_group : heading;
   parser_->app.option_defaults()->group(group);
   std::vector<std::string>& groups = parser_->formatter->groups;
-  if (std::ranges::find(groups, group) == groups.end()) {
+  if (!std::ranges::contains(groups, group)) {
     groups.insert(groups.end() - 1, group);
   }
 }
@@ -461,11 +461,11 @@ void Flags::add_switch(const std::string& name, bool& target, const std::string&
 
 void Flags::add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
                        const std::string& help) {
-  check(std::ranges::find(words, target) != words.end());
+  check(std::ranges::contains(words, target));
   const std::string shape = joined(words, "|");
   const auto reader = [&target, words = std::move(words),
                        shape](std::string_view text) -> Result<> {
-    if (std::ranges::find(words, text) == words.end()) {
+    if (!std::ranges::contains(words, text)) {
       return Error{in_quotes(text) + " is none of " + shape};
     }
     target = text;

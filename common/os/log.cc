@@ -405,7 +405,7 @@ LogWriter::LogWriter(Log& log)
                              batch_bytes_max)},
       batch_(sizeof(BatchHead), '\0') {
   for (const Level level : {Level::debug, Level::info, Level::warn, Level::error}) {
-    std::string& text = after_time_[static_cast<std::size_t>(level)];
+    std::string& text = after_time_[std::to_underlying(level)];
     text = " " + std::string{name_of(level)} + " ";
     if (!log.options_.context.empty()) {
       text += log.options_.context + " ";
@@ -424,7 +424,7 @@ void LogWriter::write(Level level, std::string_view fields, Duration age) {
   if (log_.shared_) {
     log_.shared_->add(level, fields);
   } else {
-    batch_.append(stamp_.of(wall_now() - age)).append(after_time_[static_cast<std::size_t>(level)]);
+    batch_.append(stamp_.of(wall_now() - age)).append(after_time_[std::to_underlying(level)]);
     batch_.append(fields).push_back('\n');
   }
   ++lines_;

@@ -105,7 +105,7 @@ void prepare_ailments(const Scenario& scenario, Protocol& protocol, World& world
   if (scenario.has_default_timeouts) {
     protocol.use_default_timeouts();
   }
-  if (std::ranges::count(scenario.faults, FaultKind::flood, &Fault::kind) > 0) {
+  if (std::ranges::contains(scenario.faults, FaultKind::flood, &Fault::kind)) {
     protocol.use_default_limits();
   }
   if (const Duration read_kib = scenario.host.read_kib; read_kib > Duration{}) {
@@ -118,7 +118,7 @@ void prepare_ailments(const Scenario& scenario, Protocol& protocol, World& world
   }
   // Replicas notice damaged memory by comparing their stores' checksums. Only the results of
   // commands with a timestamp enter that checksum. So these runs give each command a timestamp.
-  if (std::ranges::count(scenario.faults, FaultKind::damage, &Fault::kind) > 0) {
+  if (std::ranges::contains(scenario.faults, FaultKind::damage, &Fault::kind)) {
     world.stamp = [](auto&&...) { return Stamp{.now_ms = 1'000'000}; };
   }
 }

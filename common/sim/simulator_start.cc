@@ -18,7 +18,7 @@ OperatorHabits habits_for(const OperatedProtocol& protocol, const Scenario& scen
   // If the protocol needs only a majority, writes continue while a member is missing. So the
   // operator waits longer before it removes that member.
   habits.missing_max *= protocol.needs_majority() ? 3 : 1;
-  if (std::ranges::count(scenario.faults, FaultKind::damage, &Fault::kind) > 0) {
+  if (std::ranges::contains(scenario.faults, FaultKind::damage, &Fault::kind)) {
     habits.awaits_damage = true;
     habits.founders = scenario.nodes;
     habits.upgrades = false;  // at feature level 1, replicas don't compare their data

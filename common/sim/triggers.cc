@@ -45,7 +45,7 @@ void Triggers::line(Instant at, NodeId node, Level level, std::string_view field
   std::vector<std::string_view> present = split_log_fields(fields);
   present.emplace_back(writer);
   const auto is_present = [&present](const std::string& field) {
-    return std::ranges::find(present, field) != present.end();
+    return std::ranges::contains(present, field);
   };
   const auto is_complete = [](const Waiting& each) {
     return each.lines_seen == each.trigger.lines.size();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/core/digest.h"
@@ -44,8 +45,8 @@ constexpr std::uint64_t outcomes = 8;
 
 /// `unavailable` means that the store was full. A retry of that write must not be executed either.
 bool is_outcome(std::uint64_t number) {
-  return number <= static_cast<std::uint64_t>(Status::bad_request) ||
-         number == static_cast<std::uint64_t>(Status::unavailable);
+  return number <= std::to_underlying(Status::bad_request) ||
+         number == std::to_underlying(Status::unavailable);
 }
 
 /// A fingerprint hashes this many numbers: the verb, and the length of each other field.

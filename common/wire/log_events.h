@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace kv::wire {
 
@@ -245,7 +246,7 @@ inline constexpr std::array event_fields{
 
 /// Returns the event as a log line has it: "event=request".
 constexpr std::string_view event_field(Event event) {
-  const std::string_view field = event_fields[static_cast<std::uint8_t>(event)];
+  const std::string_view field = event_fields[std::to_underlying(event)];
   return field.substr(0, field.size() - (field.ends_with('_') ? 1 : 0));
 }
 

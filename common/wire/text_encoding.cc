@@ -45,7 +45,7 @@ ByteView TextDecoder::decode(ByteView chunk) {
 
 Bytes plain_text(ByteView file) {
   Bytes text{TextDecoder{}.decode(file)};
-  if (text.find('\n') == Bytes::npos) {
+  if (!text.contains('\n')) {
     std::ranges::replace(text, '\r', '\n');  // the old line end of Macs
   }
   return text;

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <utility>
 
 #include "common/kv/command.h"
 #include "common/os/counter.h"
@@ -28,9 +29,7 @@ struct alignas(64) LoopCounters {  // no two loops share a cache line
   Counter reads_put_off;
   std::array<Counter, host::wait_count> timeouts;
 
-  void count(Verb verb, std::uint64_t times = 1) {
-    requests[static_cast<std::size_t>(verb)].add(times);
-  }
+  void count(Verb verb, std::uint64_t times = 1) { requests[std::to_underlying(verb)].add(times); }
 };
 
 }  // namespace kv::sockets

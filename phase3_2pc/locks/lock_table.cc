@@ -119,7 +119,7 @@ void LockTable::grant(Claim& claim, LockChanges& changes) {
     for (Claim* waiter : lock->waiters) {
       stop_waiting_for_budget(*waiter);
       const bool dies = waiter != &claim && !waiter->own() && !may_wait_for(*waiter, claim);
-      if (dies && std::ranges::find(dying, waiter) == dying.end()) {
+      if (dies && !std::ranges::contains(dying, waiter)) {
         dying.push_back(waiter);
       }
     }
@@ -203,7 +203,7 @@ void LockTable::leave_queues(Claim& claim) {
 void LockTable::grant_to_waiters(const Claim& gone, LockChanges& changes) {
   std::vector<Claim*> next;
   for (const Lock* const lock : conflicts_of(gone)) {
-    next.insert(next.end(), lock->waiters.begin(), lock->waiters.end());
+    next.append_range(lock->waiters);
   }
   const auto first = [](const Claim* one, const Claim* other) {
     if (one->own() != other->own()) {
@@ -214,7 +214,7 @@ void LockTable::grant_to_waiters(const Claim& gone, LockChanges& changes) {
   std::ranges::stable_sort(next, first);
   next.erase(std::unique(next.begin(), next.end()), next.end());
   for (Claim* claim : next) {
-    const bool died = std::ranges::find(changes.died, claim) != changes.died.end();
+    const bool died = std::ranges::contains(changes.died, claim);
     if (died || claim->holds || claim->lacks_budget || !is_free_for(*claim)) {
       continue;
     }

@@ -202,7 +202,7 @@ std::optional<std::string> MemberChanges::refusal_to_force(Instant now,
     const DiskOfMember* const stays = next.find(member.node);
     const bool leaves = stays == nullptr || stays->disk != disk_of(member);
     // The empty disk of an `add` proves nothing: it may be another machine's.
-    const bool is_dead = (what.dead && std::ranges::count(*what.dead, member.node) > 0) ||
+    const bool is_dead = (what.dead && std::ranges::contains(*what.dead, member.node)) ||
                          (stays == nullptr && has_lost_disk(now, member.node));
     if (leaves && is_silent(member.node) && !is_dead) {
       return node_text(member.node) +
@@ -224,7 +224,7 @@ std::vector<Member> MemberChanges::members() const {
     members.push_back({node, leaving.address, MemberState::leaving});
   }
   for (const Member& invitee : invited()) {
-    if (std::ranges::find(members, invitee.node, &Member::node) == members.end()) {
+    if (!std::ranges::contains(members, invitee.node, &Member::node)) {
       members.push_back(invitee);
     }
   }

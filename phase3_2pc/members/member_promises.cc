@@ -174,7 +174,7 @@ std::optional<std::uint64_t> MemberChanges::state_hash(Instant now,
   auto in_doubt = participant_.promised_to(dead);
   const bool are_told = std::ranges::all_of(this->now().members, [&](const DiskOfMember& member) {
     return !identity_.may_vote() || member.node == self_ || processes_.is_told(member.node) ||
-           std::ranges::find(dead, member.node, &DeadMember::node) != dead.end();
+           std::ranges::contains(dead, member.node, &DeadMember::node);
   });
   if (!in_doubt || !coordinator_.is_quiet() || !are_told) {
     return std::nullopt;

@@ -70,9 +70,7 @@ struct Proposal {
   Configured next;
   std::vector<DeadMember> dead;
 
-  bool is_dead(NodeId node) const {
-    return std::ranges::find(dead, node, &DeadMember::node) != dead.end();
-  }
+  bool is_dead(NodeId node) const { return std::ranges::contains(dead, node, &DeadMember::node); }
 
   static void fields(auto& self, auto& visit) {
     visit("id", self.id);

@@ -35,7 +35,7 @@ class PeerHealth {
       heard_.try_emplace(peer, now);
     }
     for (auto each = heard_.begin(); each != heard_.end();) {
-      if (std::ranges::find(peers, each->first) != peers.end()) {
+      if (std::ranges::contains(peers, each->first)) {
         ++each;
         continue;
       }

@@ -14,10 +14,6 @@
 namespace kv::two_phase {
 namespace {
 
-bool has_copy(const auto& numbers, std::uint64_t number) {
-  return std::ranges::find(numbers, number) != numbers.end();
-}
-
 void erase_copy(auto& numbers, std::uint64_t number) {
   numbers.erase(std::remove(numbers.begin(), numbers.end(), number), numbers.end());
 }
@@ -73,7 +69,7 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
     out.notes.push_back({Level::debug, wire::hop_fields(wire::Event::forward_reply,
                                                         waiting.forward.command, "from", from)});
   }
-  if (!reply.taken && has_copy(waiting.promised, reply.number)) {
+  if (!reply.taken && std::ranges::contains(waiting.promised, reply.number)) {
     return;  // a later boot ignored a repeated message; an earlier one accepted it
   }
   // The status is about one copy only. If the client used its ID twice, the home can execute one
@@ -113,7 +109,8 @@ bool Forwards::promise(const Asker& asker) {
   if (asker.boot != boot_ || copy == copies_.end()) {
     return false;
   }
-  if (Numbers& promised = waiting_.at(copy->second).promised; !has_copy(promised, asker.number)) {
+  if (Numbers& promised = waiting_.at(copy->second).promised;
+      !std::ranges::contains(promised, asker.number)) {
     promised.push_back(asker.number);
   }
   return true;
@@ -191,7 +188,7 @@ void Forwards::drop_homes(const std::vector<NodeId>& left, Effects& out) {
   }
   std::vector<Answer> dropped;
   for (const auto& [id, waiting] : waiting_) {
-    if (std::ranges::find(left, waiting.to) != left.end()) {
+    if (std::ranges::contains(left, waiting.to)) {
       const std::string why = node_text(waiting.to) + ", the key's coordinator, was removed";
       dropped.push_back({id, {status_if_given_up(waiting), {}, why}});
     }

@@ -349,7 +349,7 @@ void UpdateScheduler::drop_forwarded_by(Instant now, const std::vector<NodeId>& 
                                         Effects& out) {
   for (const Ticket ticket : pending_.tickets()) {
     PendingUpdate& update = pending_.at(ticket);
-    if (std::ranges::find(left, update.request.asker.node) != left.end()) {
+    if (std::ranges::contains(left, update.request.asker.node)) {
       pending_.answer_repeats(now, update, {Status::aborted, {}, "the members have changed"}, out);
       participant_.release(now, ticket, out);
     }

@@ -116,7 +116,7 @@ std::vector<TxnId> Participant::all_held() const {
 std::vector<TxnId> Participant::held_of(const std::vector<NodeId>& coordinators) const {
   std::vector<TxnId> held = all_held();
   std::erase_if(held, [&](const TxnId& txn) {
-    return std::ranges::find(coordinators, txn.coordinator) == coordinators.end();
+    return !std::ranges::contains(coordinators, txn.coordinator);
   });
   return held;
 }

@@ -70,7 +70,7 @@ void Participant::mark_undecided(const Reply& reply) const {
   std::vector<std::string> keys;
   for (const auto& [txn, held] : held_) {
     if (held->is_uncertain()) {
-      keys.insert(keys.end(), held->claim.keys.begin(), held->claim.keys.end());
+      keys.append_range(held->claim.keys);
     }
   }
   reply.view->set_undecided(std::move(keys));

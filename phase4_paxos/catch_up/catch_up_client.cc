@@ -87,7 +87,7 @@ NodeId CatchUpClient::whom_to_ask(const Configurations& configurations, Random& 
     return leader_;
   }
   std::vector<NodeId> peers = configurations.known() ? configurations.nodes() : members_;
-  if (leader_.value != 0 && std::ranges::find(peers, leader_) == peers.end()) {
+  if (leader_.value != 0 && !std::ranges::contains(peers, leader_)) {
     peers.push_back(leader_);  // the leader joined in the missing slots
   }
   std::erase(peers, self_);

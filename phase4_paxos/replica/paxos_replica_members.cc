@@ -15,7 +15,7 @@ constexpr unsigned boots_of_a_disk_shift = 32;
 }  // namespace
 
 std::vector<NodeId> PaxosReplica::founders() const {
-  const bool founds = std::ranges::find(members_, self_) != members_.end();
+  const bool founds = std::ranges::contains(members_, self_);
   return founds ? members_ : std::vector<NodeId>{};
 }
 

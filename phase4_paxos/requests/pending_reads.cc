@@ -59,7 +59,7 @@ void PendingReads::on_confirmed(VoterSet who, std::uint64_t round, const Quorums
 
 void PendingReads::abandon_round() {
   if (round_) {
-    waiting_.insert(waiting_.end(), round_->reads.begin(), round_->reads.end());
+    waiting_.append_range(round_->reads);
     round_.reset();
   }
 }

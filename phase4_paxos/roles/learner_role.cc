@@ -25,7 +25,7 @@ Learner::Learner(NodeId self, const std::vector<NodeId>& members, const PaxosOpt
       divergence_(options.feature_level_max),
       reports_(self),
       reads_(options.turn_work_max) {
-  if (std::ranges::find(members, self) != members.end()) {
+  if (std::ranges::contains(members, self)) {
     state_.configurations = Configurations{members};
   }
 }

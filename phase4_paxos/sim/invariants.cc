@@ -100,7 +100,7 @@ std::optional<Broken> Invariants::count(const Proposal& accepted, NodeId by,
                       " has two different values under ballot " + to_text(accepted.ballot)};
   }
   const std::pair acceptor{by, incarnation};
-  if (std::ranges::find(of_ballot->acceptors, acceptor) == of_ballot->acceptors.end()) {
+  if (!std::ranges::contains(of_ballot->acceptors, acceptor)) {
     of_ballot->acceptors.push_back(acceptor);
   }
   if (!chosen_by(accepted.slot, *of_ballot)) {
@@ -121,8 +121,7 @@ bool Invariants::chosen_by(Slot slot, const Votes& votes) const {
     return false;
   }
   const auto count = std::ranges::count_if(decides->voters, [&](const Voter& voter) {
-    return std::ranges::find(votes.acceptors, std::pair{voter.node, voter.incarnation}) !=
-           votes.acceptors.end();
+    return std::ranges::contains(votes.acceptors, std::pair{voter.node, voter.incarnation});
   });
   return static_cast<std::size_t>(count) >= majority(decides->voters.size());
 }

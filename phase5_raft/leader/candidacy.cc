@@ -30,8 +30,7 @@ void Candidacy::begin(const RequestVote& request) {
 void Candidacy::ask(Instant now, const Membership& membership, Effects& out) {
   const Bytes request = encode_message(request_);
   for (const NodeId other : membership.others(self_)) {
-    const bool answered =
-        has_vote_of(other) || std::ranges::find(refusals_, other) != refusals_.end();
+    const bool answered = has_vote_of(other) || std::ranges::contains(refusals_, other);
     if (membership.votes(other) && !answered) {
       out.send_after_sync(other, request);
     }
@@ -48,7 +47,7 @@ void Candidacy::add_vote(NodeId voter) {
 }
 
 bool Candidacy::has_vote_of(NodeId voter) const {
-  return std::ranges::find(votes_, voter) != votes_.end();
+  return std::ranges::contains(votes_, voter);
 }
 
 }  // namespace kv::raft

@@ -48,7 +48,7 @@ std::vector<NodeId> Configurations::members_since(Index index) const {
   std::vector<NodeId> members;
   for (auto each = valid_at(index); each != all_.end(); ++each) {
     const std::vector<NodeId> some = each->second.others({});
-    members.insert(members.end(), some.begin(), some.end());
+    members.append_range(some);
   }
   std::ranges::sort(members);
   members.erase(std::unique(members.begin(), members.end()), members.end());

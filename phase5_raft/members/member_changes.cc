@@ -140,7 +140,7 @@ Error MemberChanges::transfer(Instant now, Effects& out) {
   const std::vector<NodeId>& voters = raft_.membership().voters;
   if (node == self_) {
     request_.end(Status::ok, {}, out.answers);
-  } else if (std::ranges::find(voters, node) == voters.end()) {
+  } else if (!std::ranges::contains(voters, node)) {
     request_.end(Status::bad_request, {why_no_successor(node)}, out.answers);
   } else if (raft_.may_propose() && request_.has_begun()) {
     // Programs must not retry this: during a transfer no writes are possible.

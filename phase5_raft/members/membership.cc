@@ -20,8 +20,8 @@ bool has_repeats(std::vector<NodeId> nodes) {
 
 std::vector<NodeId> Membership::others(NodeId self) const {
   std::vector<NodeId> all = voters;
-  all.insert(all.end(), outgoing.begin(), outgoing.end());
-  all.insert(all.end(), learners.begin(), learners.end());
+  all.append_range(outgoing);
+  all.append_range(learners);
   std::ranges::sort(all);
   all.erase(std::unique(all.begin(), all.end()), all.end());
   std::erase(all, self);
@@ -88,14 +88,14 @@ Membership voters_only(std::vector<NodeId> members) {
 
 std::optional<std::string_view> refusal_of(const Membership& membership) {
   std::vector<NodeId> all = membership.voters;
-  all.insert(all.end(), membership.learners.begin(), membership.learners.end());
+  all.append_range(membership.learners);
   if (membership.voters.empty()) {
     return "a cluster needs a voter";
   }
   if (all.size() > members_max) {
     return "these are too many members";
   }
-  if (has_repeats(all) || std::ranges::find(all, NodeId{}) != all.end()) {
+  if (has_repeats(all) || std::ranges::contains(all, NodeId{})) {
     return "a member appears twice, or has the number 0";
   }
   return std::nullopt;

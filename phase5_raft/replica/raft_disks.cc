@@ -16,7 +16,7 @@ DisksOfCluster disks_of(const std::pair<Index, Membership>& configuration) {
 }
 
 MemberState member_state_in(const Membership& membership, NodeId node) {
-  if (std::ranges::find(membership.voters, node) != membership.voters.end()) {
+  if (std::ranges::contains(membership.voters, node)) {
     return MemberState::voter;
   }
   return membership.has_learner(node) ? MemberState::learner : MemberState::leaving;
@@ -93,7 +93,7 @@ MemberList RaftStore::members() const {
   }
   list.invited = changes_.invited();
   for (const Member& invited : list.invited) {
-    if (std::ranges::find(list.members, invited.node, &Member::node) == list.members.end()) {
+    if (!std::ranges::contains(list.members, invited.node, &Member::node)) {
       list.members.push_back(invited);
     }
   }

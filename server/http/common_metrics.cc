@@ -11,7 +11,7 @@ std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics)
   using Kind = host::Metric::Kind;
   constexpr const char* help = "Does not apply to this server";
   const auto lacks = [&metrics](std::string_view name) {
-    return std::ranges::find(metrics, name, &host::Metric::name) == metrics.end();
+    return !std::ranges::contains(metrics, name, &host::Metric::name);
   };
   for (const std::string_view name : {"applied_entries",
                                       "certificate_end_seconds",

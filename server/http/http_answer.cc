@@ -63,7 +63,7 @@ bool read_request_line(ByteView line, HttpRequest& request) {
 std::optional<HttpPage> refuse_header(ByteView line, const HttpLimits& limits) {
   constexpr std::string_view length = "content-length:";
   const bool continues = line.starts_with(' ') || line.starts_with('\t');
-  if (!continues && line.find(':') == ByteView::npos) {
+  if (!continues && !line.contains(':')) {
     return HttpPage{http_bad_request, "a header has no colon\n"};
   }
   if (line.size() < length.size() ||

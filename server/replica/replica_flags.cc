@@ -12,8 +12,7 @@ namespace {
 
 Result<> check_failing_roles(const ReplicaProgram& program, const ReplicaFlags& flags) {
   for (const host::RoleFailure& failure : flags.server.failures) {
-    if (failure.role != "all" &&
-        std::ranges::find(program.roles, failure.role) == program.roles.end()) {
+    if (failure.role != "all" && !std::ranges::contains(program.roles, failure.role)) {
       return Error{fmt::format("--fail: {} has no role {}; choose from {}{}all", program.name,
                                failure.role, joined(program.roles, ", "),
                                program.roles.empty() ? "" : ", ")};

@@ -96,7 +96,7 @@ class ClassReader {
     return next_ + ahead < tokens_.size() ? tokens_[next_ + ahead].text : std::string_view{};
   }
   bool at_one_of(std::initializer_list<std::string_view> texts) const {
-    return std::ranges::find(texts, peek()) != texts.end();
+    return std::ranges::contains(texts, peek());
   }
 
   /// Skips one token, or all tokens up to the bracket that closes it.

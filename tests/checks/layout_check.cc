@@ -409,7 +409,7 @@ class FileCheck {
   }
 
   void check_sleeps() {
-    if (!file_.path.starts_with("tests/") || std::ranges::count(may_sleep, file_.path) > 0) {
+    if (!file_.path.starts_with("tests/") || std::ranges::contains(may_sleep, file_.path)) {
       return;
     }
     const bool shell = !is_cpp(file_.path);

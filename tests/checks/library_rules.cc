@@ -79,7 +79,7 @@ bool LibraryTable::reaches(const std::string& user, const std::string& library) 
     const auto target = targets_.find(open.back());
     open.pop_back();
     if (target != targets_.end() && seen.insert(target->first).second) {
-      open.insert(open.end(), target->second.uses.begin(), target->second.uses.end());
+      open.append_range(target->second.uses);
     }
   }
   return seen.contains(library);

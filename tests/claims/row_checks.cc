@@ -59,7 +59,7 @@ bool is_turn(const Claim& claim) {
   constexpr Fact turns[] = {Fact::decision,        Fact::abort,          Fact::wins,
                             Fact::adopts,          Fact::truncates,      Fact::steps_down,
                             Fact::commits_at_last, Fact::aborts_at_last, Fact::confirmation};
-  return std::ranges::count(turns, claim.fact) > 0;
+  return std::ranges::contains(turns, claim.fact);
 }
 
 bool is_cause(const Claim& cause, const Claim& effect, const Truth& truth) {
@@ -142,7 +142,7 @@ bool has_true_quorum(const Claim& claim, const Truth& truth) {
 bool has_true_cost(const Scene& scene, const Truth& truth) {
   if (truth.phase == 3 || truth.has_leases || !scene.title.starts_with("GET") ||
       !scene.has_succeeded || !scene.has_cost ||
-      std::ranges::count(scene.claims, Fact::confirmation, &Claim::fact) > 0) {
+      std::ranges::contains(scene.claims, Fact::confirmation, &Claim::fact)) {
     return true;
   }
   return truth.can_confirm({scene.lead}, scene.lead, {scene.claims.front().at, scene.at});
@@ -184,7 +184,7 @@ bool shows_only_catching_up(const Scene& scene) {
                                                    pre_vote_refused, request_vote, vote_granted,
                                                    vote_refused,     timeout_now};
            return (each.fact != Fact::message && each.fact != Fact::truncates) ||
-                  std::ranges::count(of_elections, each.message) > 0;
+                  std::ranges::contains(of_elections, each.message);
          });
 }
 

@@ -164,7 +164,7 @@ void Demands::of_damaged_frames() {
 void Demands::of_write(const Scene& scene) {
   const auto has = [&scene](std::initializer_list<Fact> facts, const Claim& same) {
     return std::ranges::any_of(scene.claims, [&](const Claim& each) {
-      return std::ranges::count(facts, each.fact) > 0 && each.last == same.last &&
+      return std::ranges::contains(facts, each.fact) && each.last == same.last &&
              (each.round == same.round || each.fact == Fact::shares);
     });
   };

@@ -70,7 +70,7 @@ void run(ByteView bytes) {
       break;
     }
     append_journal_batch(segment, position, batch);
-    records.insert(records.end(), batch.begin(), batch.end());
+    records.append_range(batch);
   }
   segment.resize(segment_bytes);
   const Bytes written = segment;

@@ -41,7 +41,7 @@ void check_answers(const Command& command, ByteView text) {
         .status = static_cast<Status>(status), .value = Bytes{text}, .why = Bytes{text}};
     Bytes answer;
     append_line_answer(answer, command.origin, command.verb, reply);
-    check(answer.find('\n') == answer.size() - 1 && answer.find('\r') == Bytes::npos);
+    check(answer.find('\n') == answer.size() - 1 && !answer.contains('\r'));
     LineAnswer read;
     check(parse_line_answer(without_line_end(answer), read));
     check(read.origin.client == command.origin.client);

@@ -208,7 +208,7 @@ void check_that_sixteen_clients_see_one_store(Where where) {
     clients.emplace_back([&, number] {
       std::vector<checker::Operation> mine = play(world, number, 60);
       const std::lock_guard lock{mutex};
-      history.insert(history.end(), mine.begin(), mine.end());
+      history.append_range(mine);
     });
   }
   for (std::thread& client : clients) {

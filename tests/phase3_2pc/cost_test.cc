@@ -87,7 +87,7 @@ BOOST_AUTO_TEST_CASE(a_link_that_suddenly_slows_down_aborts_no_transaction) {
   const RequestId request = cluster.ask(1, put(cluster.key_of_home(1), "v"));
   cluster.pass(std::chrono::milliseconds{400});
   // Node 3 would refuse the transaction if node 2 asked it before the Prepare has arrived.
-  BOOST_TEST(std::ranges::count(cluster.log, std::pair{NodeId{3}, RecordKind::refused}) == 0);
+  BOOST_TEST(!std::ranges::contains(cluster.log, std::pair{NodeId{3}, RecordKind::refused}));
   cluster.release(1, 3);
   cluster.settle();
   BOOST_TEST((cluster.answers.at(request).status == Status::ok));

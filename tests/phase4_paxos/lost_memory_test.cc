@@ -152,7 +152,7 @@ struct Story {
 
   void keep_records(NodeId who, const Said& said) {
     auto& kept = records[who.value - 1];
-    kept.insert(kept.end(), said.effects.records.begin(), said.effects.records.end());
+    kept.append_range(said.effects.records);
   }
 
   PaxosOptions options;

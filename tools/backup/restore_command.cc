@@ -67,7 +67,7 @@ Result<> check_settings(const Settings& settings, int argc) {
     return Error{"give --phase and --data of the new replica, or --check"};
   }
   const std::vector<host::Peer>& peers = settings.peers;
-  if (!peers.empty() && std::ranges::find(peers, settings.node, &host::Peer::node) == peers.end()) {
+  if (!peers.empty() && !std::ranges::contains(peers, settings.node, &host::Peer::node)) {
     return Error{fmt::format("--peers: does not name --node {}", settings.node.value)};
   }
   const std::size_t most = backup::founders_max(settings.phase);

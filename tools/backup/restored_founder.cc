@@ -48,7 +48,7 @@ bool is_in_the_way(host::Disk& disk, const std::string& directory, const std::st
     return !server::founders_by_step(disk, directory);
   }
   return server::is_of_a_replica(name) || (is_written_by_restore(name) && name != "founded.new") ||
-         std::ranges::count(of_replicas, name) > 0;
+         std::ranges::contains(of_replicas, name);
 }
 
 Result<> result_in(const std::string& directory, std::error_code error) {
@@ -62,7 +62,7 @@ Result<> refuse_data(host::Disk& disk, const std::string& directory) {
   if (error && error != std::errc::no_such_file_or_directory) {
     return Error{"cannot read " + directory + ": " + error.message(), error};
   }
-  const bool is_interrupted = std::ranges::count(names, server::restoring_file) > 0;
+  const bool is_interrupted = std::ranges::contains(names, server::restoring_file);
   for (const std::string& name : names) {
     if (!(is_interrupted && is_written_by_restore(name)) && is_in_the_way(disk, directory, name)) {
       return Error{fmt::format(

@@ -291,7 +291,7 @@ Result<FrozenStore> freeze_stopped(const std::string& directory) {
   Result<FrozenStore> store = freeze_recovered(directory, *owner, *replica);
   if (store) {
     store->head.was_outvoted = marks->is_damaged;
-    store->remarks.insert(store->remarks.end(), remarks.begin(), remarks.end());
+    store->remarks.append_range(remarks);
   }
   return store;
 }

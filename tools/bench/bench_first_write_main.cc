@@ -64,7 +64,7 @@ bool line_writes(int socket) {
   if (!send_whole(socket, id + "PUT first-write done\n")) {
     return false;
   }
-  while (answer.find('\n') == Bytes::npos) {
+  while (!answer.contains('\n')) {
     const ByteView some = receive_some(socket, buffer);
     if (some.empty()) {
       return false;

@@ -107,7 +107,7 @@ class EtcdEvents {
   void write_and_await(const std::string& value) {
     writer_.calls.put("event", value);
     writer_.send();
-    while (watcher_.await().find(value) == Bytes::npos) {
+    while (!watcher_.await().contains(value)) {
     }
   }
   void prepare_next() { writer_.await(); }

@@ -8,6 +8,7 @@
 #include <csignal>
 #include <filesystem>
 #include <functional>
+#include <utility>
 
 #include "common/os/flags.h"
 #include "common/os/log.h"
@@ -54,8 +55,8 @@ Arguments divide(int argc, const char* const* argv) {
   for (int i = 1; i < argc; ++i) {
     const std::string word = argv[i];
     const std::string name = word.substr(0, word.find('='));
-    const bool takes_value = std::ranges::find(own_values, name) != own_values.end();
-    if (!takes_value && std::ranges::find(own_switches, name) == own_switches.end()) {
+    const bool takes_value = std::ranges::contains(own_values, name);
+    if (!takes_value && !std::ranges::contains(own_switches, name)) {
       arguments.server.push_back(word);
       continue;
     }
@@ -146,7 +147,7 @@ Result<> complete_for_etcd(Settings& settings) {
   }
   plan.is_etcd = true;
   plan.program = plan.program.empty() ? beside_us("etcd_gateway") : plan.program;
-  settings.phase = static_cast<std::uint32_t>(host::Phase::raft);
+  settings.phase = std::to_underlying(host::Phase::raft);
   return {};
 }
 

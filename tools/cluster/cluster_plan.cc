@@ -183,13 +183,13 @@ std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Compa
   if (plan.seed) {
     add("--seed", std::to_string(*plan.seed + node.value));
   }
-  arguments.insert(arguments.end(), plan.server_flags.begin(), plan.server_flags.end());
+  arguments.append_range(plan.server_flags);
   return arguments;
 }
 
 Result<> check_server_flags(const std::vector<std::string>& server_flags) {
   for (const std::string& flag : server_flags) {
-    if (std::ranges::find(own_flags, flag.substr(0, flag.find('='))) != own_flags.end()) {
+    if (std::ranges::contains(own_flags, flag.substr(0, flag.find('=')))) {
       return Error{flag.substr(0, flag.find('=')) + ": the cluster gives each replica its own"};
     }
   }

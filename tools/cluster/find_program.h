@@ -18,7 +18,7 @@ inline Result<std::string> find_program(const std::string& name) {
     std::error_code unknown;
     return std::filesystem::is_regular_file(path, unknown) && ::access(path.c_str(), X_OK) == 0;
   };
-  if (name.find('/') != std::string::npos) {
+  if (name.contains('/')) {
     return can_run(name) ? Result<std::string>{name} : Error{name + " is no executable file"};
   }
   const char* const path = std::getenv("PATH");

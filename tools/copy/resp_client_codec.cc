@@ -26,7 +26,7 @@ Result<> RespAnswerReader::feed(ByteView bytes) {
     const std::size_t taken = std::min(bytes.find('\n'), bytes.size() - 1) + 1;
     line_.append(bytes.substr(0, taken));
     bytes.remove_prefix(taken);
-    is_resp = line_.size() <= line_bytes_max && ByteView{"+-:$*"}.find(line_[0]) != ByteView::npos;
+    is_resp = line_.size() <= line_bytes_max && ByteView{"+-:$*"}.contains(line_[0]);
     if (is_resp && line_.ends_with('\n')) {
       is_resp = take_line(line_);
       line_.clear();

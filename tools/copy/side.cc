@@ -118,8 +118,8 @@ Result<> Side::log_in() {
                    (url.has_tls ? "with TLS?" : "without TLS? For TLS, write rediss://"));
   }
   const RespAnswer& answer = answers->front();
-  const bool needs_none = answer.text.find("without any password") != Bytes::npos ||
-                          answer.text.find("no password is set") != Bytes::npos;
+  const bool needs_none =
+      answer.text.contains("without any password") || answer.text.contains("no password is set");
   if (!answer.is_error() || needs_none || is_transient(answer)) {
     return {};
   }
@@ -202,7 +202,7 @@ Result<bool> Side::select(std::uint32_t database) {
     return answers.error();
   }
   const RespAnswer& answer = answers->front();
-  if (answer.is_error() && answer.text.find("out of range") == Bytes::npos) {
+  if (answer.is_error() && !answer.text.contains("out of range")) {
     return unexpected("SELECT", answer);
   }
   return !answer.is_error();

@@ -137,7 +137,7 @@ void SharedCalls::send(Queue& queue, std::vector<Part> parts) {
   Txn shared;
   for (const Part& part : has_outer_txn ? std::span{*sent} : std::span<Part>{}) {
     if (is_flat(part.txn)) {
-      shared.then.insert(shared.then.end(), part.txn.then.begin(), part.txn.then.end());
+      shared.then.append_range(part.txn.then);
     } else {
       shared.then.push_back(txn_op(part.txn));
     }

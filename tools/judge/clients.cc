@@ -117,7 +117,7 @@ std::vector<Request*> Clients::begin_due(Duration now) {
     if (client.open != nullptr) {
       give_up(client, now);
     }
-    if (std::ranges::count(avoided_, client.node) > 0) {
+    if (std::ranges::contains(avoided_, client.node)) {
       end_request(client, now, /*has_failed=*/true);  // a roaming client then picks a random node
       continue;
     }

@@ -104,10 +104,10 @@ Result<> keep_named_tests(Settings& settings) {
   std::set<std::string, std::less<>> names;
   std::istringstream list{settings.only + ","};
   for (std::string name; std::getline(list, name, ',');) {
-    if (std::ranges::count(all, name, &judge::GradedTest::name) == 0) {
+    if (!std::ranges::contains(all, name, &judge::GradedTest::name)) {
       return Error{"--only: there is no test '" + name + "'; --grade --list prints the names"};
     }
-    if (std::ranges::count(settings.tests, name, &judge::GradedTest::name) == 0) {
+    if (!std::ranges::contains(settings.tests, name, &judge::GradedTest::name)) {
       return Error{"--only " + name + " needs --kills, because that test kills and restarts nodes"};
     }
     names.insert(name);

@@ -51,7 +51,7 @@ Orphans::~Orphans() {
   for (bool any = true; any;) {
     any = false;
     for (const pid_t child : own_children()) {
-      if (std::ranges::count(inherited_, child) == 0 && ::kill(child, SIGKILL) == 0) {
+      if (!std::ranges::contains(inherited_, child) && ::kill(child, SIGKILL) == 0) {
         any = ::waitpid(child, nullptr, 0) == child || any;
       }
     }

@@ -49,7 +49,7 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
 
 std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leaderless) {
   const auto is_one_of = [this](std::initializer_list<Kind> some) {
-    return std::ranges::count(some, latest_) > 0;
+    return std::ranges::contains(some, latest_);
   };
   latest_ = plan_[played_ % kinds()];
   if (is_leaderless && is_one_of({Kind::reinstate, Kind::race})) {
@@ -220,11 +220,11 @@ Rounds::Nodes Rounds::draw_order(NodeId leader) {
       std::swap(order.back(), order[random_.between(1, order.size() - 1)]);
     }
   }
-  if (std::ranges::count(apart_, leader) > 0) {  // the latest round has ended early
+  if (std::ranges::contains(apart_, leader)) {  // the latest round has ended early
     apart_.clear();
   }
   std::stable_partition(order.begin(), order.end(),
-                        [this](NodeId node) { return std::ranges::count(apart_, node) == 0; });
+                        [this](NodeId node) { return !std::ranges::contains(apart_, node); });
   return order;
 }
 

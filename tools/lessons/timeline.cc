@@ -236,7 +236,7 @@ std::string Timeline::text_of(logs::Micros begin, logs::Micros end,
   std::set<std::tuple<std::string_view, logs::NodeSet, logs::NodeSet>> lost;  // each stands once
   std::vector<logs::SceneRow> last;  // a step joins no earlier row, since that would reorder them
   for (const auto& [name, rank, row] : rows_) {
-    if (row.at >= begin && row.at < end && std::ranges::find(names, name) != names.end() &&
+    if (row.at >= begin && row.at < end && std::ranges::contains(names, name) &&
         (!name.starts_with("lost ") || lost.emplace(name, row.from, row.to).second)) {
       add_row(last, row);
     }
@@ -245,7 +245,7 @@ std::string Timeline::text_of(logs::Micros begin, logs::Micros end,
       last.erase(last.begin());
     }
   }
-  rows.insert(rows.end(), last.begin(), last.end());
+  rows.append_range(last);
   return logs::rows_text(rows, common_.phase, columns_max);
 }
 

@@ -256,7 +256,7 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   const Interval before = sources_[source].value_or(Interval{operation.call, end});
   sources_[source] = Interval{std::min(before.begin, operation.call), std::max(before.end, end)};
   ++asked_;
-  ++by_status_[static_cast<std::size_t>(operation.status)];
+  ++by_status_[std::to_underlying(operation.status)];
   series_.add(end, write, good, operation.latency_ns);
   all_.add(operation, good);
   (write ? writes_ : reads_).add(operation, good);

@@ -163,7 +163,7 @@ class OperationStats {
 
   std::uint64_t asked() const { return asked_; }
   std::uint64_t writes_asked() const { return writes_asked_; }
-  std::uint64_t of(Status status) const { return by_status_[static_cast<std::size_t>(status)]; }
+  std::uint64_t of(Status status) const { return by_status_[std::to_underlying(status)]; }
   std::uint64_t answered() const {  // operations that the store executed
     return of(Status::ok) + of(Status::not_found) + of(Status::conflict);
   }

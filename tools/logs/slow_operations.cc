@@ -37,7 +37,7 @@ void SlowOperations::add(const Finished& finished, std::string_view op,
 
 std::vector<Notable> SlowOperations::all() const {
   std::vector<Notable> all = slowest_;
-  all.insert(all.end(), failed_.begin(), failed_.end());
+  all.append_range(failed_);
   std::ranges::stable_sort(all, {}, &Notable::call);
   return all;
 }

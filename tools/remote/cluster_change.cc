@@ -421,7 +421,7 @@ bool ChangeRun::is_final(const Reply& reply) const {
 }
 
 bool ChangeRun::has_own_process_ended() const {
-  return own_ != nullptr && std::ranges::count(own_->ended(), request_.node) > 0;
+  return own_ != nullptr && std::ranges::contains(own_->ended(), request_.node);
 }
 
 bool ChangeRun::await_result() {

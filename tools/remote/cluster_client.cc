@@ -111,8 +111,7 @@ Result<std::unique_ptr<RpcClient>> RpcClusterClient::client_for(const std::strin
   }
   RpcClient::Options options = rpc_options_;
   options.servers = {*server};
-  options.tls.checks_dialed_name =
-      std::ranges::find(options_.access.servers, *server) != options_.access.servers.end();
+  options.tls.checks_dialed_name = std::ranges::contains(options_.access.servers, *server);
   auto client = std::make_unique<RpcClient>(options, [](Level, std::string_view) {});
   if (!client->why_unusable().empty()) {
     return Error{client->why_unusable()};
@@ -233,7 +232,7 @@ std::vector<std::string> RpcClusterClient::given_addresses() const {
   }
   auto addresses = transformed(options_.access.servers,
                                [](const host::Endpoint& server) { return host::to_text(server); });
-  addresses.insert(addresses.end(), answered_.begin(), answered_.end());
+  addresses.append_range(answered_);
   return addresses;
 }
 

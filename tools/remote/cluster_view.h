@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/core/result.h"
@@ -76,7 +77,7 @@ struct ClusterView {
   std::vector<Probe> foreign{};     // the replicas of other clusters that have answered
 
   bool is_known() const { return phase != 0; }
-  bool has_leaders() const { return phase >= static_cast<std::uint32_t>(host::Phase::paxos); }
+  bool has_leaders() const { return phase >= std::to_underlying(host::Phase::paxos); }
   /// Returns null if the node is not in the member list.
   const MemberView* find(NodeId node) const;
   bool is_member(NodeId node) const;

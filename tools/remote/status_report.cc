@@ -106,7 +106,7 @@ std::string remark_on_disk(const MemberView& member, const ClusterView& view) {
   if (seconds <= 0) {
     return {};
   }
-  const bool is_raft = view.phase == static_cast<std::uint32_t>(host::Phase::raft);
+  const bool is_raft = view.phase == std::to_underlying(host::Phase::raft);
   const char* const timeouts = is_raft ? "--election-timeout" : "--election-min and --election-max";
   return fmt::format(
       "the disk of {} is slow: a sync takes {:.0f} ms. Put its --data on a faster disk{}\n",

@@ -297,7 +297,7 @@ std::map<pid_t, pid_t> ChildCommand::members() const {
       ancestor = all.find(ancestor->second.parent);
     }
     if (kinship.belongs_to(pid_) && ancestor != all.end() && ancestor->second.parent == self &&
-        std::ranges::find(strangers_, ancestor->first) == strangers_.end()) {
+        !std::ranges::contains(strangers_, ancestor->first)) {
       found.emplace(pid, kinship.group);
     }
   }

@@ -74,7 +74,7 @@ Listener::~Listener() {
 }
 
 bool Listener::has_command(std::string_view name) {
-  return std::ranges::find(listener_commands, name) != listener_commands.end();
+  return std::ranges::contains(listener_commands, name);
 }
 
 /// It may run while a store is locked, so it leaves the feed to listen().

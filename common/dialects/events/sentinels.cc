@@ -21,8 +21,8 @@ std::string words_of(const RespAddress& address) {
 }  // namespace
 
 bool is_sentinel_subscription(Subscription kind, ByteView name) {
-  return std::ranges::count(sentinel_channels, name) > 0 ||
-         (kind == Subscription::pattern && std::ranges::count(sentinel_patterns, name) > 0);
+  return std::ranges::contains(sentinel_channels, name) ||
+         (kind == Subscription::pattern && std::ranges::contains(sentinel_patterns, name));
 }
 
 std::optional<RespAddress> ClientVantage::address_of(const RespAddress& other) const {

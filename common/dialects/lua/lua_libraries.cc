@@ -179,7 +179,7 @@ int decode_json(lua_State* lua) {
   bool is_quoted = false;
   for (std::size_t at = 0; at < text.size(); at += text[at] == '\\' ? 2 : 1) {
     is_quoted = is_quoted != (text[at] == '"');
-    elements += !is_quoted && ByteView{"[{,:"}.find(text[at]) != ByteView::npos ? 1 : 0;
+    elements += !is_quoted && ByteView{"[{,:"}.contains(text[at]) ? 1 : 0;
   }
   need_memory(lua, text.size() + element_bytes * elements);
   spend(lua, work_of_an_element * elements);

@@ -146,7 +146,7 @@ class Matcher {
         continue;
       }
       const ByteView item = take_item(pattern);
-      if (!pattern.empty() && ByteView{"*+-?"}.find(pattern[0]) != ByteView::npos) {
+      if (!pattern.empty() && ByteView{"*+-?"}.contains(pattern[0])) {
         return match_repeated(at, item, pattern[0], pattern.substr(1), depth + 1);
       }
       at = is_item_at(at, item) ? at + 1 : no_match;

@@ -132,7 +132,7 @@ int redis_error_reply(lua_State* lua) {
   ByteView text = string_at(lua, 1);
   spend(lua, text.size());
   text.remove_prefix(text.starts_with('-') ? 1 : 0);
-  push_string(lua, text.find(' ') == ByteView::npos ? "ERR " : "");
+  push_string(lua, text.contains(' ') ? "" : "ERR ");
   push_string(lua, text.substr(0, text.find_last_not_of("\r\n") + 1));
   lua_concat(lua, 2);
   return push_error(lua, string_at(lua, -1));

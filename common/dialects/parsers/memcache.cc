@@ -25,7 +25,7 @@ bool is_get_line(ByteView line) {
 /// The number of the word that has the length of the data after the line; 0: there is no data.
 std::size_t length_word_of(ByteView verb) {
   constexpr std::array<ByteView, 6> storing{"set", "add", "replace", "append", "prepend", "cas"};
-  if (std::ranges::find(storing, verb) != storing.end()) {
+  if (std::ranges::contains(storing, verb)) {
     return 4;
   }
   return verb == "ms" ? 2 : 0;

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <cstring>
 #include <string_view>
+#include <utility>
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
@@ -35,7 +36,7 @@ constexpr ItemKind last_of(ItemKind) {
 /// As Redis's TYPE says them.
 inline constexpr std::array<std::string_view, 4> item_kind_names{"string", "hash", "set", "zset"};
 constexpr std::string_view name_of(ItemKind kind) {
-  return item_kind_names[static_cast<std::size_t>(kind)];
+  return item_kind_names[std::to_underlying(kind)];
 }
 
 struct Item {

@@ -16,7 +16,7 @@ Result<std::string> keep_line(Disk& disk, const std::string& directory, const st
   const std::string path = directory + "/" + name;
   std::vector<std::string> names;
   std::error_code error = disk.list(directory, names);
-  const bool there = !error && std::ranges::find(names, name) != names.end();
+  const bool there = !error && std::ranges::contains(names, name);
   if (!error) {
     error = there ? read_line(disk, path, line) : write_line(disk, directory, name, line);
   }

@@ -14,8 +14,7 @@ constexpr std::size_t secret_bytes_max = std::size_t{64} * 1024;
 
 /// As PowerShell's `>` writes it.
 bool is_utf16(ByteView text) {
-  return (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) &&
-         text.find('\0') != ByteView::npos;
+  return (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) && text.contains('\0');
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ bool has_issued(X509* issuer, X509* subject) {
 X509List with_issuers(X509List chain, const X509List& authorities) {
   for (std::size_t i = 0; i < chain.size(); ++i) {
     for (X509* const each : authorities) {
-      if (has_issued(each, chain[i]) && std::ranges::count(chain, each) == 0) {
+      if (has_issued(each, chain[i]) && !std::ranges::contains(chain, each)) {
         chain.push_back(each);
       }
     }

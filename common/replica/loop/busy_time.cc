@@ -39,7 +39,7 @@ void LocalBusySignals::on_message(const PeerMessage& message) {
   const auto signal = wire::link_signal_in(message.bytes);
   if (signal && signal->event == wire::LinkEvent::refused) {
     std::erase(heard_, message.from);  // the peer's process has ended
-  } else if (std::ranges::find(heard_, message.from) == heard_.end()) {
+  } else if (!std::ranges::contains(heard_, message.from)) {
     heard_.push_back(message.from);
   }
 }

@@ -399,7 +399,7 @@ FeatureLevel DiskIdentity::offer_of(NodeId node, std::uint64_t disk) const {
 }
 
 bool DiskIdentity::is_founder(NodeId node) const {
-  return std::ranges::find(founders_, node) != founders_.end();
+  return std::ranges::contains(founders_, node);
 }
 
 /// Returns how many other founders must record this disk's ID before the replica may vote. The

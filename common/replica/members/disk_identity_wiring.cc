@@ -61,7 +61,7 @@ void WiredDiskIdentity::send_handshake_to(NodeId node, Effects& out) const {
 
 void WiredDiskIdentity::add_missed_members(std::vector<Member>& members) const {
   for (const DiskOfMember& each : newest_list().members) {
-    if (std::ranges::find(members, each.node, &Member::node) == members.end()) {
+    if (!std::ranges::contains(members, each.node, &Member::node)) {
       members.push_back({.node = each.node, .address = each.address, .state = MemberState::voter});
     }
   }

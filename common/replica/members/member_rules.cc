@@ -25,7 +25,7 @@ Ruling with_member(ChangeStep step, DisksOfCluster list, const DiskOfMember& mem
 }
 
 bool is_learner(const ChangeFacts& facts, NodeId node) {
-  return std::ranges::find(facts.learners, node) != facts.learners.end();
+  return std::ranges::contains(facts.learners, node);
 }
 
 Ruling rule_on_new_disk(const MemberChange& change, const Announcement& applicant,

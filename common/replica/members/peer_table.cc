@@ -18,10 +18,6 @@ constexpr const char* not_the_invited_disk =
     "that node is being added to the cluster at a different address";
 constexpr const char* no_hello = "the connection has no accepted hello";
 
-bool has_address(const std::vector<std::string>& addresses, const std::string& address) {
-  return std::ranges::find(addresses, address) != addresses.end();
-}
-
 std::string address_in(const PeerTable::Addresses& addresses, NodeId node) {
   const auto found = addresses.find(node);
   return found == addresses.end() ? std::string{} : found->second;
@@ -355,7 +351,7 @@ std::vector<std::string> PeerTable::addresses_of(NodeId node) const {
   }
   std::vector<std::string> addresses;
   const auto add = [&addresses](const std::string& address) {
-    if (!address.empty() && !has_address(addresses, address)) {
+    if (!address.empty() && !std::ranges::contains(addresses, address)) {
       addresses.push_back(address);
     }
   };
@@ -392,7 +388,7 @@ std::map<NodeId, std::vector<std::string>> PeerTable::dials() const {
 }
 
 bool PeerTable::invites(NodeId node, const std::string& address) const {
-  return invited_.contains(node) && has_address(addresses_of(node), address);
+  return invited_.contains(node) && std::ranges::contains(addresses_of(node), address);
 }
 
 }  // namespace kv

@@ -176,7 +176,7 @@ void HostMetrics::on_group(const Command& group, std::span<const Requester> requ
 
 void HostMetrics::on_answer(RequestId id, const Reply& reply) {
   if (std::erase(own_reads_, id) == 0) {
-    counts_.answers[static_cast<std::size_t>(reply.status)].add();
+    counts_.answers[std::to_underlying(reply.status)].add();
   }
   if (writer_.wants(Level::debug)) {
     count_syncs();

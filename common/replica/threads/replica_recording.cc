@@ -38,7 +38,7 @@ constexpr std::string_view name_of(CallKind kind) {
       "request",        "tick",         "begin_snapshot", "next_snapshot_piece",
       "kill_role",      "restore_role", "recover_role",   "start_role",
       "change_members", "see_room",     "see_verdict"};
-  return names[static_cast<std::size_t>(kind)];
+  return names[std::to_underlying(kind)];
 }
 
 struct RecordedCall {

@@ -137,7 +137,7 @@ Result<> RoleControl::serve(MainLoop& core, const Request& request) {
         "replica instead"};
   }
   if (request.role != RoleFailures::all_roles &&
-      std::ranges::count(options_.roles, request.role) == 0) {
+      !std::ranges::contains(options_.roles, request.role)) {
     return Error{"this replica has no such role, only " + joined(options_.roles, ", ")};
   }
   if (request.down) {

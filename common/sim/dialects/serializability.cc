@@ -65,7 +65,7 @@ class Orders {
   }
 
   bool adds_to(std::size_t number, const std::string& object) const {
-    return number < history_.size() && std::ranges::count(history_[number].adds_to, object) > 0;
+    return number < history_.size() && std::ranges::contains(history_[number].adds_to, object);
   }
 
   kv::Result<> add_read(const ObjectRead& read) {
@@ -97,7 +97,7 @@ class Orders {
       if (!adds_to(other, read.object)) {
         continue;
       }
-      if (std::ranges::count(read.numbers, other) > 0) {
+      if (std::ranges::contains(read.numbers, other)) {
         later_[other].emplace(one, "the next transaction has read its write to " + read.object);
       } else {
         later_[one].emplace(other,

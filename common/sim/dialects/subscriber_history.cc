@@ -11,7 +11,7 @@ namespace {
 using Messages = std::deque<Published>;
 
 bool has_got(const Subscribed& subscribed, std::size_t number) {
-  return std::ranges::find(subscribed.got, number) != subscribed.got.end();
+  return std::ranges::contains(subscribed.got, number);
 }
 
 std::optional<std::string> find_unwanted(const Subscribed& subscribed, const Messages& messages,

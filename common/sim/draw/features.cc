@@ -1,12 +1,14 @@
 #include "common/sim/draw/features.h"
 
+#include <utility>
+
 namespace kv::sim {
 
 std::string_view name_of(RunFeature feature) {
   static constexpr std::array<std::string_view, all_features.size()> names{
       "commands", "operated", "restores",       "volumes",    "ailing",
       "apart",    "defaults", "network_faults", "disk_faults"};
-  return names.at(static_cast<std::size_t>(feature));
+  return names.at(std::to_underlying(feature));
 }
 
 std::string names_of(RunFeatures features, std::string_view prefix) {

@@ -31,8 +31,7 @@ std::string address_of_machine(const std::string& name, std::size_t number) {
 /// Whether `list` shows that the process with this handshake is not a member: the process belongs
 /// to another cluster, or has been replaced.
 bool excludes(const DisksOfCluster& list, const Handshake& its) {
-  const bool is_listed =
-      std::ranges::find(list.members, its.disk, &DiskOfMember::disk) != list.members.end();
+  const bool is_listed = std::ranges::contains(list.members, its.disk, &DiskOfMember::disk);
   return list.cluster != 0 && !is_listed &&
          (list.cluster != its.list.cluster || list.version > its.list.version);
 }

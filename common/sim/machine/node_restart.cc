@@ -262,11 +262,11 @@ void Node::lift(std::uint32_t fault) {
 }
 
 bool Node::awaits_point_of(std::uint32_t fault) const {
-  return std::ranges::find(armed_, fault, &Armed::fault) != armed_.end();
+  return std::ranges::contains(armed_, fault, &Armed::fault);
 }
 
 bool Node::is_armed(CrashPoint point) const {
-  return std::ranges::find(armed_, point, &Armed::point) != armed_.end();
+  return std::ranges::contains(armed_, point, &Armed::point);
 }
 
 /// Lets the process die if a crash is armed for `point`. Returns whether it has died, here or

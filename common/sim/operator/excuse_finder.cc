@@ -70,7 +70,7 @@ void ExcuseFinder::lose_disk(NodeId node, bool is_rolled_back) {
 void ExcuseFinder::give_up_disk(NodeId node) {
   const std::uint64_t disk = seen_[node].disk;
   const auto has_disk = [disk](const DisksOfCluster& list) {
-    return std::ranges::find(list.members, disk, &DiskOfMember::disk) != list.members.end();
+    return std::ranges::contains(list.members, disk, &DiskOfMember::disk);
   };
   if (disk != 0 && std::ranges::none_of(lists_in_use(), has_disk)) {
     lost_.insert(disk);

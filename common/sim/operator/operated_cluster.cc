@@ -353,7 +353,7 @@ void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change
   const bool strikes_last =
       !protocol_.needs_majority() && change.verb == MemberVerb::remove && voters == 2 &&
       status(change.node).state == NodeStatus::State::running &&
-      std::ranges::count(status(at).missing, change.node) == 0 && random_.chance(0.15);
+      !std::ranges::contains(status(at).missing, change.node) && random_.chance(0.15);
   if (!strikes_last && !(strikes_ && random_.chance(0.4))) {
     return;
   }

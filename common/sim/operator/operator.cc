@@ -83,7 +83,7 @@ void Operator::survey() {
   const std::vector<NodeId>& missing = known(leader_).status.missing;
   for (const NodeId node : nodes_) {
     std::optional<Instant>& since = known(node).missing_since;
-    const bool is_missing = std::ranges::find(missing, node) != missing.end();
+    const bool is_missing = std::ranges::contains(missing, node);
     since = is_missing ? std::optional{since.value_or(now_)} : std::nullopt;
     if (node != leader_ && may_lead(leader_) && member_state_of(node) == MemberState::voter) {
       known(node).has_old_directory = false;
@@ -115,7 +115,7 @@ bool Operator::choose_leader() {
   if (leaders.empty()) {
     return false;
   }
-  if (std::ranges::find(leaders, leader_) == leaders.end() || random_.chance(0.25)) {
+  if (!std::ranges::contains(leaders, leader_) || random_.chance(0.25)) {
     leader_ = leaders[random_.below(leaders.size())];
   }
   return true;

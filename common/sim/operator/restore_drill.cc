@@ -352,7 +352,7 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
     const std::optional<MemberList> seen = status(id);
     const auto listed = std::ranges::find(members, id, &Member::node);
     const bool votes = listed != members.end() && listed->state == MemberState::voter;
-    if (!seen || (votes && std::ranges::count(cluster, id) > 0)) {
+    if (!seen || (votes && std::ranges::contains(cluster, id))) {
       continue;
     }
     if (machine(id).directory.founders.empty()) {

@@ -24,7 +24,7 @@ ProtocolTraits traits_of_all_runs(const DrawOptions& draw, RunFeatures possible)
   branches = dialects_sim::with_resp_branches(branches, possible.has(RunFeature::commands));
   if (possible.has(RunFeature::restores)) {
     const std::vector<RareBranch> more = traits_of_restores(traits).branches;
-    branches.insert(branches.end(), more.begin(), more.end());
+    branches.append_range(more);
   }
   return traits;
 }

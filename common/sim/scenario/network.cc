@@ -92,8 +92,7 @@ std::vector<Link> links_between(const std::vector<std::vector<NodeId>>& groups,
                                 std::uint32_t nodes) {
   const auto together = [&groups](NodeId one, NodeId other) {
     return std::ranges::any_of(groups, [&](const std::vector<NodeId>& group) {
-      return std::ranges::find(group, one) != group.end() &&
-             std::ranges::find(group, other) != group.end();
+      return std::ranges::contains(group, one) && std::ranges::contains(group, other);
     });
   };
   std::vector<Link> links;

@@ -172,7 +172,7 @@ void Parser::parse_directive() {
 
 /// Fails if the text has had this directive before.
 bool Parser::is_first(const std::string& directive) {
-  if (std::ranges::find(seen_, directive) != seen_.end()) {
+  if (std::ranges::contains(seen_, directive)) {
     fail("'" + directive + "' appears twice; a scenario may have only one such line");
     return false;
   }
@@ -426,7 +426,7 @@ void Parser::parse_settings(T& target) {
       return fail("'" + std::string{value} + "' is not a valid value for " + std::string{name} +
                   "; try " + std::string{name} + "=" + reader.example());
     }
-    if (std::ranges::find(named, name) != named.end()) {
+    if (std::ranges::contains(named, name)) {
       return fail("'" + std::string{name} + "' appears twice; a line may set it only once");
     }
     named.push_back(name);
@@ -439,7 +439,7 @@ namespace {
 NodeId twice_in(const std::vector<std::vector<NodeId>>& groups) {
   std::vector<NodeId> all;
   for (const auto& group : groups) {
-    all.insert(all.end(), group.begin(), group.end());
+    all.append_range(group);
   }
   std::ranges::sort(all);
   const auto twice = std::ranges::adjacent_find(all);
@@ -512,7 +512,7 @@ void Parser::check_who(const std::string& who) {
 }
 
 void Parser::check_role(const std::string& role) {
-  if (roles_.empty() || std::ranges::find(roles_, role) != roles_.end()) {
+  if (roles_.empty() || std::ranges::contains(roles_, role)) {
     return;
   }
   fail(fmt::format("no node has the role '{}'; the roles are {}", role, joined(roles_, ", ")));
@@ -635,7 +635,7 @@ std::variant<Scenario, ScenarioError> parse_scenario(std::string_view text,
                                                      const std::vector<std::string_view>& more) {
   std::vector<std::string_view> roles{known_roles.begin(), known_roles.end()};
   std::ranges::copy_if(more, std::back_inserter(roles), [&roles](std::string_view role) {
-    return std::ranges::find(roles, role) == roles.end();
+    return !std::ranges::contains(roles, role);
   });
   return Parser{std::move(roles)}.parse(text);
 }

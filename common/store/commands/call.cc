@@ -142,7 +142,7 @@ std::string in_small_letters(ByteView name) {
 CommandTable::CommandTable(const std::vector<std::vector<CommandInfo>>& topics)
     : by_name_(std::size_t{1} << slot_bits) {
   for (const std::vector<CommandInfo>& topic : topics) {
-    all_.insert(all_.end(), topic.begin(), topic.end());
+    all_.append_range(topic);
   }
   std::ranges::sort(all_, {}, &CommandInfo::name);
   check(all_.size() <= by_name_.size() / 2);

@@ -296,8 +296,7 @@ Reply run_scan(const Command& command, Items& items, const Basis& basis, std::ui
 // --- keys ----------------------------------------------------------------------------------------
 
 void add_owners(const Program& program, std::vector<std::string>& keys) {
-  keys.insert(keys.end(), program.attempt.keys_to_reserve.begin(),
-              program.attempt.keys_to_reserve.end());
+  keys.append_range(program.attempt.keys_to_reserve);
   for (const Question& question : program.questions) {
     if (question.kind != Question::Kind::totals) {
       keys.emplace_back(question.kind == Question::Kind::list ? "" : owner_of(question.text));

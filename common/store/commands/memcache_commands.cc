@@ -265,7 +265,7 @@ bool is_memcache_write(const std::vector<ByteView>& words) {
     });
   }
   constexpr std::array<ByteView, 5> reads{"get", "gets", "mg", "mn", "me"};
-  return std::ranges::find(reads, words[0]) == reads.end();
+  return !std::ranges::contains(reads, words[0]);
 }
 
 bool is_silent(const std::vector<ByteView>& words) {

@@ -210,7 +210,7 @@ void meta_set(MemcacheCall& call) {
   if (!flags || !seconds || !unique || !memcache_number_of<std::uint32_t>(call[2])) {
     return call.line("CLIENT_ERROR bad token in command line format");
   }
-  if (std::string_view{"searp"}.find(mode) == std::string_view::npos) {
+  if (!std::string_view{"searp"}.contains(mode)) {
     return call.line("CLIENT_ERROR invalid mode for ms");
   }
   std::optional<Item> old;
@@ -308,7 +308,7 @@ void meta_count(MemcacheCall& call) {
 
 bool is_meta(ByteView name) {
   constexpr std::array<ByteView, 6> names{"mg", "ms", "md", "ma", "mn", "me"};
-  return std::ranges::find(names, name) != names.end();
+  return std::ranges::contains(names, name);
 }
 
 std::optional<Bytes> meta_key_of(const std::vector<ByteView>& words) {

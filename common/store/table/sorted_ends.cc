@@ -49,7 +49,7 @@ void SortedEnds::remove(const End& end) {
     const auto left = position == runs.begin() ? position : std::prev(position);
     const auto right = std::next(left);
     left->second.reserve(left->second.size() + right->second.size());
-    left->second.insert(left->second.end(), right->second.begin(), right->second.end());
+    left->second.append_range(right->second);
     runs.erase(right);
     split_if_long(runs, left);
   } else if (run.empty()) {

@@ -33,7 +33,7 @@ constexpr bool begins_with_http_request(ByteView bytes) {
   };
   return version.size() == ByteView{"HTTP/1.1"}.size() && version.starts_with("HTTP/") &&
          std::ranges::all_of(method, fits_method) &&
-         (target.starts_with('/') || target == "*" || target.find("://") != ByteView::npos ||
+         (target.starts_with('/') || target == "*" || target.contains("://") ||
           method == "CONNECT");
 }
 

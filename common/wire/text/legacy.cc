@@ -104,7 +104,7 @@ Dialect dialect_of(ByteView first_bytes) {
   if (!control && !may_be_request(text)) {
     return Dialect::line;
   }
-  if (text.find('\n') != ByteView::npos) {  // a request in a frame has none
+  if (text.contains('\n')) {  // a request in a frame has none
     return Dialect::line;
   }
   return text.size() == length ? Dialect::legacy : Dialect::undecided;

@@ -21,10 +21,6 @@ bool is_key(ByteView text) {
 
 namespace {
 
-bool holds(ByteView text, char byte) {
-  return text.find(byte) != ByteView::npos;
-}
-
 bool holds_line_end(ByteView text) {
   return first_cr_or_lf(text) != text.size();
 }
@@ -35,7 +31,7 @@ bool is_value(ByteView text) {
 
 /// A value that can be between blanks.
 bool is_word(ByteView text) {
-  return !text.empty() && is_value(text) && !holds(text, ' ');
+  return !text.empty() && is_value(text) && !text.contains(' ');
 }
 
 /// Removes the part before the first blank, and the blank, from `text`; everything if there is
@@ -176,7 +172,7 @@ void read_key_and_two_values(ByteView rest, Verb verb, LineRequest& request) {
   const ByteView key = take_word(rest);
   const ByteView old_value = take_word(rest);
   const ByteView new_value = rest;
-  if (key.empty() || old_value.empty() || new_value.empty() || holds(new_value, ' ')) {
+  if (key.empty() || old_value.empty() || new_value.empty() || new_value.contains(' ')) {
     return refuse(request, spec_of(verb).line.usage);
   }
   if (!is_key(key)) {
@@ -392,7 +388,7 @@ bool read_bare_answer(ByteView line, Reply& reply) {
 }
 
 bool read_reasoned_answer(ByteView line, Reply& reply) {
-  const bool alone = !holds(line, ' ');
+  const bool alone = !line.contains(' ');
   const ByteView word = take_word(line);
   const auto* const found = std::ranges::find(reasoned_words, word, &StatusWord::word);
   if (found == std::end(reasoned_words) || alone != line.empty() || holds_line_end(line)) {
@@ -536,7 +532,7 @@ bool parse_line_answer(ByteView line, LineAnswer& answer) {
 
 bool parse_origin(std::string_view id, Origin& origin) {
   clear(origin);
-  return !holds(id, ' ') && take_id(id, origin);
+  return !id.contains(' ') && take_id(id, origin);
 }
 
 void append_origin(Bytes& out, const Origin& origin) {

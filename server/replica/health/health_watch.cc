@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
@@ -15,7 +16,7 @@ namespace {
 std::uint64_t served_by(const host::ReplicaCounts& counts) {
   std::uint64_t answers = 0;
   for (const Status status : {Status::ok, Status::not_found, Status::conflict}) {
-    answers += counts.answers.at(static_cast<std::size_t>(status)).read();
+    answers += counts.answers.at(std::to_underlying(status)).read();
   }
   return answers - std::min(answers, counts.pings.read());
 }

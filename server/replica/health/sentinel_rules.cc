@@ -245,7 +245,7 @@ void SentinelRules::repeat_if_due(const HealthSigns& signs, const Successors& kn
   // Stop watching the members that have left the cluster.
   std::erase_if(watched_, [&signs](const auto& each) {
     return each.second.is_down &&
-           std::ranges::count(signs.contacts.links, each.first, &PeerContact::node) == 0;
+           !std::ranges::contains(signs.contacts.links, each.first, &PeerContact::node);
   });
   const auto down =
       std::ranges::count_if(watched_, [](const auto& each) { return each.second.is_down; });

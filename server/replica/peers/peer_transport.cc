@@ -79,7 +79,7 @@ void RpcPeerTransport::update_links() {
   const std::vector<PeerEndpoints> peers = intake_->endpoints();
   const MutexLock lock{mutex_};
   std::erase_if(links_, [&](const std::shared_ptr<PeerLink>& link) {
-    const bool stays = std::ranges::find(peers, link->endpoints()) != peers.end();
+    const bool stays = std::ranges::contains(peers, link->endpoints());
     if (!stays) {
       close_soon(link);
     }

@@ -15,8 +15,8 @@ std::vector<NodeId> strangers_in(const host::ServerFlags& flags,
                                  const std::vector<NodeId>& founders, const MemberList& members) {
   std::vector<NodeId> strangers = founders_of(flags);
   std::erase_if(strangers, [&](NodeId node) {
-    return node == flags.node || std::ranges::find(founders, node) != founders.end() ||
-           std::ranges::find(members.members, node, &Member::node) != members.members.end();
+    return node == flags.node || std::ranges::contains(founders, node) ||
+           std::ranges::contains(members.members, node, &Member::node);
   });
   return strangers;
 }

@@ -142,7 +142,7 @@ BOOST_AUTO_TEST_CASE(the_wrong_answer_is_the_first_that_the_whole_history_cannot
     BOOST_REQUIRE_MESSAGE(check_history(known_at(history, before)).verdict == Verdict::linearizable,
                           describe(history) << proof.text);
     for (const Operation& shown : proof.operations) {
-      BOOST_REQUIRE(std::ranges::find(history, shown) != history.end());
+      BOOST_REQUIRE(std::ranges::contains(history, shown));
     }
   }
   BOOST_TEST(proofs > 500U);

@@ -21,7 +21,7 @@ struct SampledLog {
   /// Returns whether the line is kept.
   bool offer(Level level, const std::string& fields) {
     const LogSample::Choice choice = sample.choose(now, level, fields);
-    notices.insert(notices.end(), choice.notices.begin(), choice.notices.end());
+    notices.append_range(choice.notices);
     kept_bytes += choice.keeps ? std::ssize(fields) : 0;
     skipped += choice.keeps ? 0 : 1;
     return choice.keeps;

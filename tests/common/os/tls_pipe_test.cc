@@ -100,7 +100,7 @@ BOOST_AUTO_TEST_CASE(what_one_side_says_the_other_hears_however_the_network_cuts
     BOOST_REQUIRE(pair.carry(step));
     BOOST_TEST(pair.server_heard == "a word in confidence");
     BOOST_TEST((pair.client_heard == large));
-    BOOST_TEST(pair.carried.find("confidence") == Bytes::npos);
+    BOOST_TEST(!pair.carried.contains("confidence"));
   }
 }
 
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(a_hello_names_the_host_and_never_an_address) {
     const auto context = context_of(files, TlsSide::client);
     Bytes hello;
     TlsPipe{*context, TlsSide::client, dialed}.take_output(hello);
-    return hello.find(name) != Bytes::npos;
+    return hello.contains(name);
   };
   BOOST_TEST(hello_has("store.test.", "store.test"));
   BOOST_TEST(!hello_has("store.test.", "store.test."));

@@ -159,7 +159,7 @@ BOOST_AUTO_TEST_CASE(acknowledged_writes_survive_a_kill_or_a_power_loss_at_any_t
       }
     }
     auto left = random.chance(0.5) ? disk->after_kill() : disk->after_power_loss(random);
-    acknowledged.insert(acknowledged.end(), answered.begin(), answered.end());
+    acknowledged.append_range(answered);
     running.host.reset();
     disk = std::move(left);
   }

@@ -95,7 +95,7 @@ BOOST_AUTO_TEST_CASE(disk_faults_and_read_bursts_and_memory_damage_occur_in_comb
   for (const auto kind : {sim::FaultKind::disk, sim::FaultKind::burst, sim::FaultKind::damage}) {
     const auto has_it = [kind](const sim::DrawnRun& run) {
       return has_volumes(run.scenario.disk) && run.scenario.follows_restore &&
-             std::ranges::count(run.scenario.faults, kind, &sim::Fault::kind) > 0;
+             std::ranges::contains(run.scenario.faults, kind, &sim::Fault::kind);
     };
     BOOST_TEST(std::ranges::count_if(runs, has_it) > std::ssize(runs) / 5, name_of(kind));
   }

@@ -60,7 +60,7 @@ ReadSegment read_all(ByteView bytes) {
 Batch joined(const std::vector<Batch>& batches, std::size_t count) {
   Batch all;
   for (std::size_t i = 0; i < count; ++i) {
-    all.insert(all.end(), batches[i].begin(), batches[i].end());
+    all.append_range(batches[i]);
   }
   return all;
 }

@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(each_boot_reads_all_earlier_records_over_many_segments) {
     BOOST_REQUIRE(opened.open(disk));
     BOOST_TEST((opened.read == all));
     const Records more = numbered(boot * 10, boot * 10 + 10, 900);
-    all.insert(all.end(), more.begin(), more.end());
+    all.append_range(more);
     opened.append_durably(more);
   }
   BOOST_TEST(segments_of(disk).size() > 5U);
@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_moment_keeps_all_that_was_acknowledg
       for (std::uint64_t steps = random.between(1, 30); steps > 0; --steps) {
         const Records more =
             numbered(written.size(), written.size() + random.between(1, 3), random.below(1500));
-        written.insert(written.end(), more.begin(), more.end());
+        written.append_range(more);
         opened.append(more);
         if (random.chance(0.5)) {
           opened.wait_durable();
@@ -247,7 +247,7 @@ BOOST_AUTO_TEST_CASE(a_torn_end_is_dropped_once_and_writing_goes_on_behind_it) {
     Opened torn;
     BOOST_REQUIRE_MESSAGE(torn.open(disk), torn.why);
     BOOST_TEST((torn.read == Records{"kept"}));
-    BOOST_TEST(disk.content(path).find("xxxx") == Bytes::npos);
+    BOOST_TEST(!disk.content(path).contains("xxxx"));
     torn.append_durably({"new"});
   }
   Opened again;

@@ -71,7 +71,7 @@ struct TwoStores {
     BOOST_REQUIRE(reply == plan.reply);
     BOOST_REQUIRE(early.revision() == collecting.revision());
     BOOST_REQUIRE(early.used_bytes() == collecting.used_bytes());
-    refusals += reply.value.find("-OOM") != Bytes::npos ? 1 : 0;
+    refusals += reply.value.contains("-OOM") ? 1 : 0;
   }
 
   RandomWrites writes;

@@ -172,7 +172,7 @@ BOOST_AUTO_TEST_CASE(from_level_4_on_a_scan_without_a_count_has_256_keys) {
   world.run(sets);
   const auto has_keys = [&world](const std::string& scan, const std::string& count) {
     world.run({scan});
-    return world.reply.value.find("\r\n*" + count + "\r\n") != Bytes::npos;
+    return world.reply.value.contains("\r\n*" + count + "\r\n");
   };
   BOOST_TEST(has_keys("SCAN 0", "256"));
   BOOST_TEST(has_keys("SCAN 0 COUNT 10", "10"));

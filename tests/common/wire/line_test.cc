@@ -295,7 +295,7 @@ BOOST_AUTO_TEST_CASE(an_answer_is_one_line_whatever_the_store_holds) {
     const Bytes line = answer_line(Verb::get, {.value = value}, {.client = "c", .sequence = 1});
     BOOST_TEST(line.starts_with("@c.1 ERROR the value holds CR or LF"));
     BOOST_TEST(line.find('\n') == line.size() - 1);
-    BOOST_TEST(line.find('\r') == Bytes::npos);
+    BOOST_TEST(!line.contains('\r'));
   }
   BOOST_TEST(answer_line(Verb::get, {.status = Status::aborted, .why = "a\r\nb"}) ==
              "ABORTED a  b\n");

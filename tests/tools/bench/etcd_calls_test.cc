@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(a_long_value_also_waits_for_the_window_of_its_stream) {
     BOOST_TEST(calls.output().size() < 66'000U);
     BOOST_TEST(calls.receive(widens, answers));
     BOOST_TEST(calls.output().size() > value.size());
-    BOOST_TEST(calls.output().find(Bytes(16'385, 'v')) == Bytes::npos);  // the limit of a frame
+    BOOST_TEST(!calls.output().contains(Bytes(16'385, 'v')));  // the limit of a frame
   }
 }
 

@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(a_lease_that_somebody_has_revoked_is_granted_again) {
 BOOST_AUTO_TEST_CASE(what_it_cannot_do_exactly_is_refused_by_name_and_changes_nothing) {
   const auto is_refused = [this](const Command& command, const std::string& name) {
     const Reply reply = ask(command);
-    BOOST_TEST((reply.status == Status::bad_request && reply.why.find(name) != Bytes::npos),
+    BOOST_TEST((reply.status == Status::bad_request && reply.why.contains(name)),
                name << ": " << reply.why);
   };
   is_refused(redis({{"set", "k", "v", "px", "1500"}}), "expiry to the millisecond");

@@ -66,7 +66,7 @@ Words draw_words(Random& random) {
       const Words parts = words[0] == "hset"   ? Words{field(), std::to_string(i)}
                           : words[0] == "zadd" ? Words{std::to_string(i), field()}
                                                : Words{field()};
-      words.insert(words.end(), parts.begin(), parts.end());
+      words.append_range(parts);
     }
     if (word != "*") {
       words.push_back(word == "K"   ? std::string(1, static_cast<char>('a' + random.below(4)))

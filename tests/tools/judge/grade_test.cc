@@ -94,7 +94,7 @@ struct GradeFixture {
   }
 
   bool is_cut_off(NodeId node) const {
-    return !stages.empty() && std::ranges::count(stages.back().apart, node) > 0;
+    return !stages.empty() && std::ranges::contains(stages.back().apart, node);
   }
 
   void serve(const Request& request, NodeId from) {

@@ -179,12 +179,12 @@ BOOST_AUTO_TEST_CASE(the_rounds_of_faults_are_valid_at_every_cluster_size) {
         const std::vector<Stage> stages = rounds.next({round % nodes + 1}, milliseconds{300});
         BOOST_TEST(!stages.front().keeps_faults);
         for (const Stage& stage : stages) {
-          all.faults.insert(all.faults.end(), stage.faults.begin(), stage.faults.end());
+          all.faults.append_range(stage.faults);
           BOOST_TEST((!stage.waits || 2 * stage.apart.size() < nodes));
         }
       }
       BOOST_TEST(std::holds_alternative<sim::Scenario>(sim::parse_scenario(format_scenario(all))));
-      BOOST_TEST((std::ranges::count(all.faults, sim::FaultKind::crash, &sim::Fault::kind) > 0) ==
+      BOOST_TEST((std::ranges::contains(all.faults, sim::FaultKind::crash, &sim::Fault::kind)) ==
                  kills);
     }
   }

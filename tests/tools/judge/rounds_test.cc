@@ -74,7 +74,7 @@ struct RoundFixture {
                             if (requests.size() > 1) {
                               first_of_burst[requests[0]->node] = requests[0]->operation.value;
                             }
-                            sent.insert(sent.end(), requests.begin(), requests.end());
+                            sent.append_range(requests);
                           }}};
   Instant now{};
 };

@@ -97,7 +97,7 @@ BOOST_AUTO_TEST_CASE(two_merged_are_as_one_that_recorded_all) {
   Histogram merged = histogram_of(first);
   merged.merge(histogram_of(second));
   std::vector<std::int64_t> all = first;
-  all.insert(all.end(), second.begin(), second.end());
+  all.append_range(second);
   const Histogram whole = histogram_of(all);
   BOOST_TEST(merged.count() == whole.count());
   BOOST_TEST(merged.mean().count() == whole.mean().count());

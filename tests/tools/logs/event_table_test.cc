@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(simulated_runs_log_only_declared_events) {
       std::erase_if(steps,
                     [](const Step& step) { return step.node == 0 && step.id == Event::request; });
       elections += count_of(Duty::leads, steps);
-      asked_leader += std::ranges::count(steps, "read_grant", &Step::event) > 0 ? 1 : 0;
+      asked_leader += std::ranges::contains(steps, "read_grant", &Step::event) ? 1 : 0;
       if (verb == "put" && count_of(Duty::request, steps) == 1 &&
           count_of(Duty::begins, steps) == 1) {
         forwarded += check_plain_write(steps) ? 1 : 0;

@@ -36,7 +36,7 @@ void expect_refusal(const Lines& lines, const std::string& why) {
 /// Returns the events of a write of 3, followed by `more`.
 Lines after_a_write(const Lines& more) {
   Lines lines{"0\t:invoke\t:write\t3", "0\t:ok\t:write\t3"};
-  lines.insert(lines.end(), more.begin(), more.end());
+  lines.append_range(more);
   return lines;
 }
 

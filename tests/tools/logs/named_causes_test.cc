@@ -201,7 +201,7 @@ BOOST_AUTO_TEST_CASE(injected_delays_are_blamed_on_the_faulty_node) {
                                   << score.named << " of " << score.slow);
       all.slow += score.slow;
       all.named += score.named;
-      all.wrong.insert(all.wrong.end(), score.wrong.begin(), score.wrong.end());
+      all.wrong.append_range(score.wrong);
     }
     BOOST_TEST(all.slow >= 5 * seeds);
     BOOST_TEST(100 * all.named >= 95 * all.slow,

@@ -85,7 +85,7 @@ std::vector<std::string> with_client(std::string_view steps, const std::vector<s
   std::vector<std::string> lines{fmt::format("phase=2 event=started {}", steps),
                                  "phase=2 event=listening rpc=127.0.0.1:7",
                                  "client=c event=start server=127.0.0.1:7"};
-  lines.insert(lines.end(), more.begin(), more.end());
+  lines.append_range(more);
   return lines;
 }
 

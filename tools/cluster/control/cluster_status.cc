@@ -123,7 +123,7 @@ void StatusSurvey::one_over() {
   if (std::string level = level_line(); !level.empty()) {
     lines.push_back(std::move(level));
   }
-  lines.insert(lines.end(), remarks.begin(), remarks.end());
+  lines.append_range(remarks);
   done(lines, {});
 }
 

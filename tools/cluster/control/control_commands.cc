@@ -129,7 +129,7 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   const std::string who = request.words.size() > 1 ? request.words[1] : "";
   const bool force = request.words.size() > 2 && request.words[2] == "force";
   const auto print_line = [call](const std::string& line) { call->say(line); };
-  if (cluster_.plan().is_etcd && std::ranges::count(member_words, word) > 0) {
+  if (cluster_.plan().is_etcd && std::ranges::contains(member_words, word)) {
     call->end(Error{"the members of etcd are changed by etcdctl"});
   } else if (word == "status") {
     status(call, who == "json");

@@ -18,7 +18,7 @@ constexpr Duration raise_timeout = std::chrono::seconds{7};
 /// As in the log.
 std::string_view name_of(ChangeVerb verb) {
   constexpr std::string_view names[] = {"add", "remove", "replace", "transfer", "raise"};
-  return names[static_cast<std::size_t>(verb)];
+  return names[std::to_underlying(verb)];
 }
 
 /// The node, or the level of a raise.

@@ -208,7 +208,7 @@ std::string FaultPlayer::confirmation_of(const Active& active) const {
   const auto is_cut = [this, &active](const Link& link) {
     return std::ranges::any_of(in_force_, [&](const auto& each) {
       return each->fault.kind != FaultKind::slow && !each->fault.lasts && each->how == active.how &&
-             std::ranges::count(each->links, link) > 0;
+             std::ranges::contains(each->links, link);
     });
   };
   const bool is_news = fault.lasts || !std::ranges::all_of(active.links, is_cut);

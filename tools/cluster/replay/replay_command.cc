@@ -49,7 +49,7 @@ int replay_command(int argc, const char* const* argv) {
     return fail(file + (stream.gcount() > 0 ? " is not a recording" : " cannot be read"));
   }
   std::vector<std::string> words{beside_us(head->program)};
-  words.insert(words.end(), head->arguments.begin(), head->arguments.end());
+  words.append_range(head->arguments);
   words.insert(words.end(), {"--replay", file});
   if (!until.empty()) {
     words.insert(words.end(), {"--until", until});

@@ -135,7 +135,7 @@ Result<Script> read_script(const std::string& path) {
     }
   }
   Script script = reader.take();
-  if (std::ranges::count(script, Kind::operation, &ScriptLine::kind) == 0) {
+  if (!std::ranges::contains(script, Kind::operation, &ScriptLine::kind)) {
     return Error{path + " has no operation, such as PUT colour blue"};
   }
   return script;

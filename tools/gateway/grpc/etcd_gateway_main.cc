@@ -96,7 +96,7 @@ class EtcdService final : public Service {
 
   void add_metrics(std::vector<host::Metric>& metrics) const {
     const MutexLock lock{mutex_};
-    metrics.insert(metrics.end(), metrics_.begin(), metrics_.end());
+    metrics.append_range(metrics_);
   }
 
   /// Call it from one thread, before stop().

@@ -29,7 +29,7 @@ Result<> read_pem(const std::string& path, std::string& text) {
   if (!read) {
     return Error{path + " " + read.error().message};
   }
-  if (read->find("-----BEGIN ") == Bytes::npos) {
+  if (!read->contains("-----BEGIN ")) {
     return Error{path + " is not in PEM's format"};
   }
   text = std::move(*read);

@@ -82,8 +82,7 @@ void ProgressCheck::try_next_node(Duration now) {
 
 void ProgressCheck::on_answer(Duration now, const Request& request) {
   const bool is_served = request.operation.result <= Status::conflict;
-  const bool counts = called_at(request) >= began_ &&
-                      std::ranges::count(group_, request.node) > 0 &&
+  const bool counts = called_at(request) >= began_ && std::ranges::contains(group_, request.node) &&
                       (needed_ == Verb::put ? request.has_written()
                                             : is_served && request.operation.verb == needed_);
   if (needed_ == Verb::get ? clients_.unread_keys() < unread_keys_ : counts) {

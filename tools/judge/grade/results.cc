@@ -53,10 +53,10 @@ std::string sent_text(const Record& record, const Standstill& standstill) {
   std::string error;
   for (const LoggedMessage& message : record.messages.all()) {
     if (message.sent < record.began + standstill.since || message.from == message.to ||
-        std::ranges::count(standstill.group, message.from) == 0) {
+        !std::ranges::contains(standstill.group, message.from)) {
       continue;
     }
-    if (std::ranges::count(standstill.group, message.to) > 0) {
+    if (std::ranges::contains(standstill.group, message.to)) {
       ++types[message.type];
     } else if (message.to.value != 0) {
       outside.insert(message.to);

@@ -176,8 +176,8 @@ bool TestPlayer::end_rounds(std::string_view why) {
 void TestPlayer::record_minority_write(const Request& request) {
   const Nodes& apart = steps_[std::min(step_, steps_.size() - 1)].stage.apart;
   const Instant called = record_.instant_of(request.operation.call);
-  if (called < unchanged_since_ || std::ranges::count(apart, request.node) == 0 ||
-      std::ranges::count(apart, request.answered_by) == 0) {
+  if (called < unchanged_since_ || !std::ranges::contains(apart, request.node) ||
+      !std::ranges::contains(apart, request.answered_by)) {
     return;
   }
   const std::string_view type = maelstrom::type_of(request.operation.verb);

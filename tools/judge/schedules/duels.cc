@@ -148,7 +148,7 @@ Stages duels(const Nodes& order, Duration step) {
   for (const Stages& duel :
        {each.late_accept(), each.late_promises(), each.late_acceptances(), each.unfinished_write(),
         each.crossed_ballots(/*at_once=*/false), each.crossed_ballots(/*at_once=*/true)}) {
-    stages.insert(stages.end(), duel.begin(), duel.end());
+    stages.append_range(duel);
   }
   return stages;
 }

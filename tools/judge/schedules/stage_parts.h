@@ -24,7 +24,7 @@ inline std::string names_of(Nodes nodes) {
 
 template <class Item>
 std::vector<Item> joined(std::vector<Item> front, const std::vector<Item>& back) {
-  front.insert(front.end(), back.begin(), back.end());
+  front.append_range(back);
   return front;
 }
 
@@ -84,7 +84,7 @@ inline Stage delivering(Links links, Stage stage) {
 
 template <class Item>
 std::vector<Item> without(std::vector<Item> all, const std::vector<Item>& some) {
-  std::erase_if(all, [&some](const Item& item) { return std::ranges::count(some, item) > 0; });
+  std::erase_if(all, [&some](const Item& item) { return std::ranges::contains(some, item); });
   return all;
 }
 

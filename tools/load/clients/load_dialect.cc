@@ -37,7 +37,7 @@ std::size_t block_bytes(ByteView stream, std::size_t before, std::string_view co
 }
 
 std::size_t resp_bytes(ByteView stream) {
-  if (std::string_view{"+-:$"}.find(stream.front()) == std::string_view::npos) {
+  if (!std::string_view{"+-:$"}.contains(stream.front())) {
     return answer_malformed;
   }
   const wire::RespPart part = wire::read_resp_part(stream);

@@ -68,7 +68,7 @@ std::string verdict_text(const logs::Group& group) {
     return "cannot tell: " + summary(judgement.result) + "; " + judgement.why +
            (judgement.result.lacks_steps ? "; a higher --steps allows a longer search\n" : "\n");
   }
-  const bool is_a_note = std::ranges::find(group.notes(), judgement.why) != group.notes().end();
+  const bool is_a_note = std::ranges::contains(group.notes(), judgement.why);
   return is_a_note ? "" : "cannot tell: " + judgement.why + "\n";
 }
 

@@ -166,7 +166,7 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
     }
     before.push_back(std::move(put));
   }
-  held_.insert(held_.end(), before.begin(), before.end());
+  held_.append_range(before);
   lines_.resize(held_.size());
   return before.empty() ? std::nullopt : std::optional{before.front().key};
 }

@@ -180,7 +180,7 @@ void RunFinder::add_folder(const fs::path& path) {
   for (const fs::path& each : inside) {
     const bool is_aside = each.filename() == before_folder || each.filename() == "close_up";
     const Kind kind = is_run(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
-    if (std::ranges::count(unread, each) == 0) {
+    if (!std::ranges::contains(unread, each)) {
       folders_.push_back({.path = each, .kind = kind, .files = files_of(each)});
     }
   }
@@ -287,7 +287,7 @@ void RunFinder::add_runs_of(std::uint32_t number) {
     run_of_servers_[servers] = folder.runs.back();
     if (by_phase.size() > 1) {
       run.phase = phase;
-      run.name = phase <= static_cast<std::uint32_t>(host::Phase::raft)
+      run.name = phase <= std::to_underlying(host::Phase::raft)
                      ? host::folder_of(static_cast<host::Phase>(phase))
                      : run.name;
     }
@@ -441,7 +441,7 @@ void RunFinder::report_left_out() {
     const auto is_own = [](const auto& each) { return each.second != RunShare::elsewhere; };
     const auto is_own_history = [&](const ClientJoin::File& file) {
       return file.is_history && file.folder == number &&
-             std::ranges::count(share.files.readable, file.path) > 0;
+             std::ranges::contains(share.files.readable, file.path);
     };
     if (std::ranges::any_of(share.stores, is_own)) {
       if (std::ranges::any_of(share.files.readable, is_default_client_log)) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "common/kv/names.h"
 #include "tools/logs/files/log_lines.h"
@@ -19,7 +20,7 @@ constexpr std::array<std::string_view, 8> fault_kind_names{"",    "crash",     "
 }  // namespace
 
 std::string_view name_of(Role role) {
-  return role_names.at(static_cast<std::size_t>(role));
+  return role_names.at(std::to_underlying(role));
 }
 
 Fault fault_in(std::string_view fields) {

@@ -66,7 +66,7 @@ std::vector<const OperationFinder::Attempt*> OperationFinder::attempts_of(const 
   for (auto each = std::make_reverse_iterator(round.upper_bound(indexes.last));
        each != round.rend() && each->first >= indexes.first; ++each) {
     IndexState& at_index = each->second;
-    const bool is_new = step.phase == 3 || std::ranges::count(at_index.seen, sort) == 0;
+    const bool is_new = step.phase == 3 || !std::ranges::contains(at_index.seen, sort);
     if (!is_new && indexes.first == 0) {
       break;  // an earlier line has covered this index, and all before it
     }

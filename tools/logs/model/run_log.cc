@@ -27,7 +27,7 @@ bool RunLog::skim(const LineHead& head) {
                                 follower,    members,       membership,    raft_start,
                                 skips_lines, skipped_lines, dropped_lines, append_refused};
   facts_.observe(head, head.rest);
-  return head.author == Author::cluster || std::ranges::count(changing, head.id) > 0 ||
+  return head.author == Author::cluster || std::ranges::contains(changing, head.id) ||
          is_campaign(head.id, head.rest);
 }
 

@@ -233,7 +233,7 @@ void ClaimFinder::add_learners() {
   std::set<std::uint64_t> repeated;
   NodeSet told;
   if (scene_.has_succeeded &&
-      std::ranges::count(scene_.claims, MessageKind::forward_reply, &Claim::message) > 0) {
+      std::ranges::contains(scene_.claims, MessageKind::forward_reply, &Claim::message)) {
     told.insert(scene_.asked);
   }
   for (const Step& step : steps_.window) {

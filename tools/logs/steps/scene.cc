@@ -74,7 +74,7 @@ bool repeats(const SceneRow& later, const SceneRow& earlier) {
     return std::tie(claim.from, claim.to, claim.round, claim.first, claim.last);
   };
   return std::ranges::all_of(later.claims, [&](const Claim& copy) {
-    return std::ranges::find(earlier.claims, content(copy), content) != earlier.claims.end();
+    return std::ranges::contains(earlier.claims, content(copy), content);
   });
 }
 

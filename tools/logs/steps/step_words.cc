@@ -201,7 +201,7 @@ const StepWords& words_for(const Claim& claim, const Scene& scene) {
   const decltype(StepWords::only_with) met[] = {
       {}, claim.fate, claim.reason, scene.phase <= 2 ? std::string_view{claim.transport} : ""};
   const auto* const found = std::ranges::find_if(all_words, [&](const StepWords& each) {
-    return each.step == step && std::ranges::count(met, each.only_with) > 0 &&
+    return each.step == step && std::ranges::contains(met, each.only_with) &&
            (each.phase == 0 || each.phase == scene.phase ||
             (each.phase == without_leader && scene.is_leaderless));
   });
@@ -302,7 +302,7 @@ std::vector<Try> tries_in(const Scene& scene) {
   for (const Claim& claim : scene.claims) {
     const Try each = try_of(claim, scene);
     const bool is_aside = claim.message == Sent::append_entries || claim.fact == Fact::adopts;
-    if (each != Try{} && !is_aside && std::ranges::find(tries, each) == tries.end()) {
+    if (each != Try{} && !is_aside && !std::ranges::contains(tries, each)) {
       tries.push_back(each);
     }
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include <boost/algorithm/string/replace.hpp>
 
@@ -69,7 +70,7 @@ json::object space_time_data(const std::string& op, const std::string& words,
                                 {"event", escaped(step.event)},
                                 {"rest", escaped(step.rest)},
                                 {"from", step.from},
-                                {"kind", kind_names.at(static_cast<std::size_t>(kind))},
+                                {"kind", kind_names.at(std::to_underlying(kind))},
                                 {"label", escaped(label_of(step))},
                                 {"fault", type.duty == Duty::fault},
                                 {"election", concerns_all(type.duty) && type.duty != Duty::fault}});

@@ -164,7 +164,7 @@ std::vector<Step> Traces::steps_of(std::string_view op) const {
   add_meanwhile(way, steps);
   std::ranges::copy_if(way.own, std::back_inserter(steps),
                        [](const Step& step) { return step.duty != Duty::names; });
-  steps.insert(steps.end(), way.of_attempts.begin(), way.of_attempts.end());
+  steps.append_range(way.of_attempts);
   sort_steps(steps);
   fold_resends(steps);
   return steps;

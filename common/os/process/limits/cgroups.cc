@@ -70,7 +70,7 @@ std::vector<std::filesystem::path> cgroup_folders(const std::string& controller,
   std::ifstream mounts{root / "proc/self/mountinfo"};
   for (std::string line; std::getline(mounts, line);) {
     const std::vector<std::filesystem::path> more = folders_in_mount(controller, root, line);
-    folders.insert(folders.end(), more.begin(), more.end());
+    folders.append_range(more);
   }
   return folders;
 }

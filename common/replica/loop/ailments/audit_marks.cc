@@ -66,7 +66,7 @@ Result<> store_marks(storage::Disk& disk, const std::string& directory, const Au
     std::ranges::for_each(marks.disputes, create, file_name_of);
   }
   for (const Difference& old : stored->disputes) {
-    if (!error && !marks.is_damaged && std::ranges::count(marks.disputes, old) == 0) {
+    if (!error && !marks.is_damaged && !std::ranges::contains(marks.disputes, old)) {
       error = disk.remove(path_of(file_name_of(old)));
     }
   }

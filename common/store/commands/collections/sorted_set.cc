@@ -112,7 +112,7 @@ std::optional<double> read_score(ByteView text) {
                                std::from_chars(text.data(), end, whole).ptr == end) {
     return static_cast<double>(whole);
   }
-  if (text.empty() || text.front() <= ' ' || text.find('\0') != ByteView::npos) {
+  if (text.empty() || text.front() <= ' ' || text.contains('\0')) {
     return std::nullopt;
   }
   errno = 0;
