@@ -43,6 +43,12 @@ class Budget {
   struct Memory {
     bool (*has_space_for)(std::size_t bytes);
     bool is_replica;
+
+    /// True if the server is near its limit, and `held_bytes` are enough to be worth giving up.
+    bool is_short_for(std::uint64_t held_bytes) const {
+      constexpr std::uint64_t held_bytes_min = 64 * 1024;
+      return held_bytes >= held_bytes_min && has_space_for != nullptr && !has_space_for(0);
+    }
   };
   static inline Memory memory{};
 

@@ -14,12 +14,6 @@ bool needs_time(const Reply& reply) {
   return reply.status == Status::aborted && reply.reason == FailureReason::time_is_needed;
 }
 
-bool lacks_memory_for(const Reply& reply) {
-  constexpr std::size_t long_bytes_min = 64 * 1024;
-  const auto has_space_for = commands::Budget::memory.has_space_for;
-  return reply.value.size() >= long_bytes_min && has_space_for != nullptr && !has_space_for(0);
-}
-
 Command command_at(const Command& group, std::size_t index) {
   Command command;
   GroupReader reader{group, command};
@@ -181,7 +175,8 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
     changed->status = may_be_done ? Status::unknown : Status::unavailable;
   }
   // The answers of many clients would pile up before their connections could see them.
-  if (open.kind != Kind::other && lacks_memory_for(reply)) [[unlikely]] {
+  if (open.kind != Kind::other && commands::Budget::memory.is_short_for(reply.value.size()))
+      [[unlikely]] {
     changed = Reply{.status = open.kind == Kind::read ? Status::unavailable : Status::unknown,
                     .why = "the server lacks the memory for so long an answer"};
   }

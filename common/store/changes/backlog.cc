@@ -6,16 +6,6 @@
 #include "common/kv/items/budget.h"
 
 namespace kv {
-namespace {
-
-/// A server near its limit of memory treats a long backlog like a connection that holds much.
-bool lacks_memory_for(const Backlog& backlog) {
-  constexpr std::uint64_t long_bytes_min = 64 * 1024;
-  const auto has_space_for = commands::Budget::memory.has_space_for;
-  return backlog.bytes >= long_bytes_min && has_space_for != nullptr && !has_space_for(0);
-}
-
-}  // namespace
 
 ChangeRun::ChangeRun(const ChangeRun& batch, Offsets origins, bool keeps_values)
     : origins_(std::move(origins)) {
@@ -101,7 +91,7 @@ void Backlogs::enforce_limits() {
   while (!by_size_.empty()) {
     Backlog& largest = *by_size_.rbegin()->second;
     if (largest.bytes <= each_bytes_max_ && bytes_ <= all_bytes_max_ &&
-        !lacks_memory_for(largest)) {
+        !commands::Budget::memory.is_short_for(largest.bytes)) {
       return;
     }
     const KeptRun& lost = kind_ == Kind::of_topics ? largest.runs.front() : largest.runs.back();
