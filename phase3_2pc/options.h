@@ -71,7 +71,7 @@ struct TwoPhaseOptions {
   /// The timeout of an update with all its retries.
   Duration request_timeout =
       std::max<Duration>(vote_timeout, std::chrono::seconds{1}) + std::chrono::milliseconds{500};
-  Duration turn_min = std::chrono::milliseconds{150};  // how much of it must be left to begin
+  Duration time_left_min = std::chrono::milliseconds{150};  // how much of it must be left to begin
   /// The timeout of a forwarded update. It is longer than the home's own.
   Duration forward_timeout = request_timeout + std::chrono::milliseconds{200};
   Duration denial_timeout = std::chrono::milliseconds{300};  // see Denials

@@ -163,7 +163,7 @@ std::optional<Reply> UpdateScheduler::reply_without_transaction(Instant now,
   }
   // An update that begins right before its deadline aborts if one message is lost, and so does the
   // next one, which waited as long. So only updates with enough time may begin.
-  if (outbox_.slack().extended(update.request.deadline) - now < options_.turn_min) {
+  if (outbox_.slack().extended(update.request.deadline) - now < options_.time_left_min) {
     return Reply{Status::aborted, {}, why_key_is_busy};
   }
   return std::nullopt;
