@@ -254,13 +254,13 @@ fuzz: fuzzers ## fuzzes every decoder, FUZZ_SECONDS (600) each; what it finds st
 fuzz_short: fuzzers ## the same for a few seconds, from one seed: the same inputs each time
 	@tests/fuzz/run short build/asan/bin/*_fuzz
 
-lint: ## the linters over the scripts, and clang-tidy over every C++ file that changed since the last release
+lint: ## the format, the linters over the scripts, and clang-tidy over every C++ file that changed since the last release
 	@tools/setup.sh lint
 	@tests/lint all
 
 format: ## lays out every source as .clang-format says
 	@tools/setup.sh lint
-	@clang-format -i $(shell find . -path ./build -prune -o \( -name "*.h" -o -name "*.cc" \) -print)
+	@clang-format-22 -i $(shell find . -path ./build -prune -o \( -name "*.h" -o -name "*.cc" \) -print)
 
 playground: ## the three protocols in a browser, to be broken: build/playground.html
 	@tools/setup.sh playground

@@ -28,5 +28,4 @@ dependencies:
   - redis-py
   - redis-server
   - pymemcache
-  - shellcheck
   - xz

@@ -28,10 +28,10 @@ function(check_with_pytest name labels)
 endfunction()
 
 check(layout "lint;layout;house" layout_check)
-check(format "lint;format" tests/needs git tests/lint format)
-check(shellcheck lint tests/needs git,shellcheck tests/lint shell)
 check(optimized lint tests/lint optimized)
 check(planted_bugs_fit lint tests/needs git tests/lint planted)
+check(format "lint;format;ci" tests/needs git,clang-format-22 tests/lint format)
+check(shellcheck "lint;ci" tests/needs git,shellcheck tests/lint shell)
 check(scripts "lint;ci" tests/needs git,flake8,mypy,npm tests/lint scripts)
 check(tidy "lint;ci" tests/needs git,clang-22,clang-tidy-22 tests/lint tidy)
 set_tests_properties(tidy PROPERTIES TIMEOUT 3600 PROCESSORS ${two_cores})  # an empty cache, and changes in every folder

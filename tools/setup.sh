@@ -21,7 +21,7 @@ packages_of() {
       echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjemalloc-dev libboost"
       ;;
     test)
-      echo "clang-format openssl shellcheck xfsprogs ccache git python3 python3-pytest"
+      echo "openssl xfsprogs ccache git python3 python3-pytest"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache xz-utils iproute2"
       ;;
     ci) echo "netcat-openbsd pkg-config procps patch redis-server memcached locales libfaketime" ;;
@@ -46,7 +46,7 @@ packages_of() {
     soak) echo "openssl python3 python3-redis" ;;
     lint)
       packages_of bench_rpc  # clang-tidy reads the benchmark's peers too
-      echo "clang-22 clang-tidy-22 clang-tools-22 clang-format shellcheck flake8 mypy libprotozero-dev"
+      echo "clang-22 clang-tidy-22 clang-tools-22 clang-format-22 shellcheck flake8 mypy libprotozero-dev"
       ;;
     fuzz) echo "clang-22 libclang-rt-22-dev" ;;
     playground) echo "clang-22 lld-22 libc++-22-dev-wasm32 libclang-rt-22-dev-wasm32 wasi-libc" ;;

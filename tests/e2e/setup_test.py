@@ -35,8 +35,9 @@ def test_a_missing_tool_is_named_and_stops_the_tests_only_in_ci(student):
     assert "cmake --build" not in student("make", "test", LACKING="xfsprogs", CI="true")
 
 
-def test_the_quick_tests_need_no_second_compiler(student):
-    assert "cmake --build" in student("make", "test", LACKING="clang-22", CI="true")
+@pytest.mark.parametrize("package", ["clang-22", "clang-format-22", "shellcheck"])
+def test_the_quick_tests_need_no_second_compiler_and_no_linter(student, package):
+    assert "cmake --build" in student("make", "test", LACKING=package, CI="true")
 
 
 def test_a_missing_library_is_named_with_the_way_without_root(student):
