@@ -24,10 +24,10 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends ca-certificates git make
           git config --system safe.directory '*'  # the workspace belongs to a user outside the container
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # tests/lint compares files with old commits
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: |
             ${{ env.CCACHE_DIR }}
