@@ -5,7 +5,7 @@ import pytest
 
 from harness.needs import needs
 from harness.programs import ROOT, run
-from releases import BUILD_TIMEOUT_S, run_example
+from releases import BUILD_TIMEOUT_S, examples_in, run_example, unpack_released_examples
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
@@ -19,20 +19,18 @@ def flags(prefix, *kinds):
 
 
 def compiler(box, *words):
-    return box.run("g++", "-std=c++20", *words, timeout_s=BUILD_TIMEOUT_S)
+    return box.run("g++", *words, timeout_s=BUILD_TIMEOUT_S)
 
 
-@pytest.fixture
-def embedded(box):
-    return box.write("main.cc", (ROOT / "examples/embedded/main.cc").read_bytes())
+def test_the_examples_of_the_last_release_build_and_run(box, prefix):
+    released = unpack_released_examples(box)
+    for name in examples_in(released):
+        compiler(box, *(released / name).glob("*.cc"), "-o", name, *flags(prefix, "--cflags", "--libs"))
+        run_example(box, box / name)
 
 
-def test_a_program_compiles_and_runs_five_replicas(box, prefix, embedded):
-    compiler(box, embedded, "-o", "embedded", *flags(prefix, "--cflags", "--libs"))
-    run_example(box, box / "embedded")
-
-
-def test_it_links_into_a_shared_library_which_runs_five_replicas(box, prefix, embedded):
+def test_it_links_into_a_shared_library_which_runs_five_replicas(box, prefix):
+    embedded = box.write("main.cc", (ROOT / "examples/embedded/main.cc").read_bytes())
     compiler(box, "-shared", "-fPIC", "-Wl,-z,defs", "-Dmain=run", embedded, "-o", "librun.so",
              *flags(prefix, "--cflags", "--libs"))
     compiler(box, box.write("caller.cc", CALLER), "-o", "caller", "-L.", "-lrun", f"-Wl,-rpath,{box.folder}")
