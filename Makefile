@@ -19,12 +19,12 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jo
 .PHONY: all programs tests quick_tests ci_tests watched_programs help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1 phase2 phase3 phase4 phase5 phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
-        judge judge_trials lesson script_programs log_examples fresh container_test packaged FORCE
+        judge judge_trials lesson script_programs log_examples fresh container_test packaged all_verify_interface_header_sets FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
 
-programs tests quick_tests ci_tests watched_programs peers packaged: $(BUILD)/build.ninja
+programs tests quick_tests ci_tests watched_programs peers packaged all_verify_interface_header_sets: $(BUILD)/build.ninja
 	@$(build) $@
 
 $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE

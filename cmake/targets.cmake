@@ -133,14 +133,18 @@ function(quintet_program program main)
   endif()
 endfunction()
 
-# quintet_package_target(NAME LIBRARY...): Quintet::NAME, also called quintet_NAME.
+# quintet_package_target(NAME USES LIBRARY... HEADERS FILE...): Quintet::NAME, also called quintet_NAME.
 function(quintet_package_target name)
-  library_targets(libraries ${ARGN})
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "USES;HEADERS")
+  library_targets(libraries ${arg_USES})
   # With a file of its own, it can be named in `cmake --build --target`.
   add_library(quintet_${name} INTERFACE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_FILE})
   add_library(Quintet::${name} ALIAS quintet_${name})
   add_dependencies(quintet_${name} ${libraries})
   target_link_libraries(quintet_${name} INTERFACE ${libraries})
-  set_target_properties(quintet_${name} PROPERTIES EXPORT_NAME ${name})
+  target_sources(quintet_${name} INTERFACE FILE_SET HEADERS FILES ${arg_HEADERS})
+  # The target all_verify_interface_header_sets compiles each public header alone.
+  set_target_properties(quintet_${name} PROPERTIES EXPORT_NAME ${name}
+    VERIFY_INTERFACE_HEADER_SETS ${PROJECT_IS_TOP_LEVEL} INTERFACE_HEADER_SETS_TO_VERIFY HEADERS)
   set_property(GLOBAL APPEND PROPERTY quintet_package_targets quintet_${name})
 endfunction()

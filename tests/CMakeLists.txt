@@ -218,6 +218,8 @@ check_with_pytest(servers.asan "asan;ci" tests/sanitized_test.py -k asan)
 check_with_pytest(servers.tsan "tsan;deep" tests/sanitized_test.py -k tsan)
 set_tests_properties(servers.asan servers.tsan PROPERTIES RUN_SERIAL ON)  # a server's port is free while it is down
 
+check_with_pytest(install.headers install tests/install/headers_test.py)
+
 # Each builds a program with Quintet installed in another way.
 foreach(way package fetch find_package pkg_config)
   check_with_pytest(install.${way} "install;deep" tests/install/${way}_test.py)

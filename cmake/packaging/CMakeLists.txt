@@ -37,10 +37,9 @@ install(TARGETS ${programs})
 # A component of its own, so that the package does not depend on gRPC.
 install(PROGRAMS $<TARGET_FILE:etcd_gateway> TYPE BIN COMPONENT gateway EXCLUDE_FROM_ALL OPTIONAL)
 install(PROGRAMS ../../deploy/certificates.sh TYPE BIN RENAME quintet-certificates)
-install(TARGETS ${libraries} quintet_dependencies
-  EXPORT Quintet ARCHIVE DESTINATION lib INCLUDES DESTINATION include/quintet)
-install(CODE "set(sources [=[${PROJECT_SOURCE_DIR}]=])" CODE "set(headers include/quintet)"
-  CODE [[include("${sources}/cmake/packaging/public_headers.cmake")]])
+set(headers include/quintet)
+install(TARGETS ${libraries} quintet_dependencies EXPORT Quintet ARCHIVE DESTINATION lib
+  FILE_SET HEADERS DESTINATION ${headers} FILE_SET internal DESTINATION ${headers} INCLUDES DESTINATION ${headers})
 
 # For find_package(Quintet) and pkg-config.
 install(EXPORT Quintet NAMESPACE Quintet:: DESTINATION lib/cmake/Quintet FILE QuintetConfig.cmake)
@@ -92,7 +91,8 @@ foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_r
   # OPTIONAL: a container is built without logs/.
   install(FILES ${PROJECT_SOURCE_DIR}/${page} DESTINATION ${manual}/${folder} OPTIONAL)
 endforeach()
-install(CODE "set(manual ${manual})" CODE [[include("${sources}/cmake/packaging/manual_links.cmake")]])
+install(CODE "set(sources [=[${PROJECT_SOURCE_DIR}]=])" CODE "set(headers ${headers})" CODE "set(manual ${manual})"
+  CODE [[include("${sources}/cmake/packaging/manual_links.cmake")]])
 
 # The units name the programs where they are installed.
 find_files(units GLOB ../../deploy/*.service ../../deploy/*.timer)

@@ -5,8 +5,8 @@ import shutil
 import pytest
 
 from harness.programs import ROOT
-from releases import (BUILD_TIMEOUT_S, PROJECT, build, build_released_examples, check_manual, configure, examples_in,
-                      run_example, unpack_released_examples)
+from releases import (BUILD_TIMEOUT_S, INTERNAL_HEADERS, PROJECT, PUBLIC_HEADERS, build, build_released_examples,
+                      check_manual, configure, examples_in, make, run_example, unpack_released_examples)
 
 pytestmark = [pytest.mark.ci, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
@@ -39,16 +39,13 @@ def test_an_example_of_today_is_a_project_of_its_own(box, prefix, name):
         run_example(box, folder / "build" / name)
 
 
-@pytest.mark.parametrize("name", EXAMPLES)
-def test_the_manual_lists_each_header_that_an_example_includes(name):
-    headers = re.findall(r'^#include "(.*/.*)"', b"".join(EXAMPLES[name].values()).decode(), re.M)
-    assert headers and [header for header in headers if f"](../{header})" not in LIBRARY] == []
+def test_the_installed_headers_are_those_of_the_sets(prefix):
+    folder = prefix / "include/quintet"
+    assert {str(path.relative_to(folder)) for path in folder.rglob("*.h")} == {*PUBLIC_HEADERS, *INTERNAL_HEADERS}
 
 
-@pytest.mark.parametrize("header", ["common/sim/world.h", "common/sim/machine/node.h", "phase5_raft/messages.h",
-                                    "common/store/changes/resuming_watch.h"])
-def test_an_internal_header_is_not_installed(prefix, header):
-    assert (ROOT / header).exists() and not (prefix / "include/quintet" / header).exists()
+def test_each_public_header_compiles_on_its_own():
+    make("all_verify_interface_header_sets")
 
 
 def test_the_package_has_the_targets_that_the_manual_lists(box, prefix):

@@ -37,8 +37,6 @@ def test_it_links_into_a_shared_library_which_runs_five_replicas(box, prefix):
     run_example(box, box / "caller", "embedded")
 
 
-def test_each_installed_header_compiles_on_its_own(box, prefix):
-    folder = prefix / "include/quintet"
-    sources = [box.write(f"{number}.cc", f'#include "{header.relative_to(folder)}"\n')
-               for number, header in enumerate(folder.rglob("*.h"))]
-    compiler(box, "-fsyntax-only", *sources, *flags(prefix, "--cflags"))
+def test_the_flags_are_enough_for_all_installed_headers(box, prefix):
+    includes = "".join(f'#include "{header}"\n' for header in prefix.glob("include/quintet/**/*.h"))
+    compiler(box, "-fsyntax-only", box.write("all.cc", includes), *flags(prefix, "--cflags"))

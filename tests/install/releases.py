@@ -1,4 +1,4 @@
-"""The examples of the last release, from git, and how a user builds and runs an example."""
+"""The installed headers, the examples of the last release from git, and how a user builds and runs an example."""
 import contextlib
 import re
 import socket
@@ -13,6 +13,12 @@ BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
 EMBEDDED_REPLICAS = 5
+
+SETS = (ROOT / "cmake/package_targets.cmake").read_text()
+# For each header, its target.
+PUBLIC_HEADERS = {header: target for target, headers in re.findall(r"_target\((\w+) [^)]*HEADERS ([^)]*)", SETS)
+                  for header in headers.split()}
+INTERNAL_HEADERS = set(re.search(r"FILE_SET internal TYPE HEADERS FILES([^)]*)", SETS)[1].split())
 
 
 def examples_in(folder):
