@@ -3,7 +3,6 @@
 # A link that is dead in the sources stays as it is, so that tests/install reports it.
 #
 # `sources` is the root of the tree. `manual` and `headers` are folders below the prefix.
-cmake_policy(VERSION 3.25)
 
 # mended_link(RESULT FOLDER LABEL TARGET): for a page in FOLDER of the manual. Empty: the link stays.
 function(mended_link result folder label target)
@@ -12,16 +11,15 @@ function(mended_link result folder label target)
   cmake_path(GET path FILENAME name)
   string(REPLACE "`" "" bare_label "${label}")
   if(EXISTS "${prefix}/${manual}/${path}" OR NOT EXISTS "${sources}/${path}")
-    set(${result} "")
+    set(${result} "" PARENT_SCOPE)
   elseif(name MATCHES "\\.h$" AND EXISTS "${prefix}/${headers}/${path}")
     file(RELATIVE_PATH header "/${manual}/${folder}" "/${headers}/${path}")
-    set(${result} "[${label}](${header})")
+    set(${result} "[${label}](${header})" PARENT_SCOPE)
   elseif(bare_label STREQUAL name OR bare_label STREQUAL path OR bare_label STREQUAL "${path}/")
-    set(${result} "`${path}` in the sources")
+    set(${result} "`${path}` in the sources" PARENT_SCOPE)
   else()
-    set(${result} "${label} (`${path}` in the sources)")
+    set(${result} "${label} (`${path}` in the sources)" PARENT_SCOPE)
   endif()
-  return(PROPAGATE ${result})
 endfunction()
 
 function(mend_page page)
