@@ -14,11 +14,10 @@ for program in "$@"; do
 done
 for library in $(ldd "$@" | grep -o '/[^ :]*\.so[^ :]*' | sort -u); do
   case $library in
-    /lib* | /usr/lib*) folder=$(dirname "$library") ;;
-    *) folder=/usr/lib ;;  # the loader searches no other folder without its cache
+    /lib* | /usr/lib*) install -D "$library" "$root$library" ;;
+    # The compiler's runtime, which comes unstripped. Without its cache, the loader searches only the system's folders.
+    *) install -D --strip "$library" "$root/usr/lib/$(basename "$library")" ;;
   esac
-  mkdir -p "$root$folder"
-  cp -L "$library" "$root$folder"
 done
 cp "$(command -v busybox)" "$root/bin/busybox"
 for tool in sh wget cat ls; do

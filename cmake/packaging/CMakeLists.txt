@@ -27,6 +27,9 @@ foreach(name libstdc++.so.6 libgcc_s.so.1)
     file(REAL_PATH ${runtime} runtime)
     if(NOT runtime MATCHES "^(/usr)?/lib")
       install(FILES ${runtime} DESTINATION lib/quintet RENAME ${name})
+      install(CODE "execute_process(COMMAND [=[${CMAKE_STRIP}]=] --strip-unneeded ${name} COMMAND_ERROR_IS_FATAL ANY
+        WORKING_DIRECTORY \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/quintet\")")
+      install(FILES runtime_license.txt DESTINATION lib/quintet RENAME LICENSE)
       set_target_properties(${programs} etcd_gateway PROPERTIES
         INSTALL_RPATH $ORIGIN/../lib/quintet INSTALL_RPATH_USE_LINK_PATH ON BUILD_WITH_INSTALL_RPATH ON)
     endif()

@@ -57,6 +57,12 @@ def test_its_programs_need_no_library_from_the_folder_of_the_compiler(usr):
     assert libraries and [path for path in libraries if not path.startswith((str(usr), "/lib", "/usr/lib"))] == []
 
 
+def test_the_runtime_that_it_brings_is_stripped_and_has_its_licence(usr):
+    for library in usr.glob("lib/quintet/*.so.*"):
+        assert ", stripped" in run("file", library).out
+        assert library.name in (library.parent / "LICENSE").read_text()
+
+
 def test_its_units_name_its_programs_and_a_replica_can_be_enabled(root):
     assert "=/usr/bin/phase" in (root / "usr/lib/systemd/system/quintet@.service").read_text()
     run("systemctl", "--root", root, "enable", "quintet@5.service")
