@@ -2,6 +2,10 @@
 // clients, disks or time can cause is reported as a Status instead.
 #pragma once
 
+#if __cplusplus < 202302L
+#error "Quintet's headers need C++23: compile with -std=c++23"
+#endif
+
 #include <cstdio>
 #include <cstdlib>
 #include <source_location>
