@@ -3,8 +3,8 @@
 // The level is part of the member list, so it is replicated. An operator raises it when all members
 // support the next one, and it never falls. Until then, a new program writes nothing that the old
 // one can't read. Before you propose something new, ask has() with the level from
-// Members::feature_level() or ReplicaHost::feature_level(). The raise is then before your proposal
-// in every replica's history.
+// Members::feature_level() or ReplicaHost::feature_level(). If it is true, every replica applies
+// the raise before your proposal. A new feature needs a new level, unless the newest is unreleased.
 //
 // A new cluster starts at the highest level that all its founders support (disk_identity.h).
 #pragma once
@@ -94,7 +94,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
      "In phases 4 and 5, a script can change more than 4 MiB of values and collections, if its "
      "writing commands fit into 4 MiB."},
     {Feature::longer_write_programs, 4,
-     "Pipelined writes to collections and long strings share more round trips, and so more syncs."},
+     "Pipelined writes to collections and long strings share more round trips and syncs."},
     {Feature::shortest_commits, 4,
      "A script's commit holds its commands if those are shorter than the values and pages that it "
      "has changed."},
@@ -105,7 +105,8 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::kept_time, 5,
      "After a clock was far ahead and is corrected, lifetimes and absolute times are right again."},
     {Feature::default_memory_limit, 5,
-     "A replica's default --memory-max binds the cluster, and so does its shortage of memory."},
+     "The whole cluster refuses growth beyond a replica's default --memory-max, and while a "
+     "replica is short of memory."},
     {Feature::script_space, 5,
      "Scripts have their own limit, and don't count toward --memory-max."},
     {Feature::silent_refusal_erases, 5,

@@ -43,7 +43,7 @@ constexpr std::size_t index_of(Part part) {
   return static_cast<std::size_t>(part);
 }
 
-/// A set of a replica's parts. The host part always runs on the host's thread: it has the frontend,
+/// A set of a replica's parts. The host part runs only in the host's turns: it has the frontend,
 /// the boot numbers and the disk identity.
 struct Parts {
   bool host_part = false;

@@ -1,7 +1,7 @@
 // A replica whose roles run separately. Each has its own mailbox, receives messages of the others
 // late, and can crash and restart while the others continue.
 //
-// The host part belongs to the host's thread: the frontend, the boot numbers and the disk identity.
+// The host part runs in the host's turns: the frontend, the boot numbers and the disk identity.
 // It creates each role from what is durable, and hands it over at the end of that call. Messages
 // between roles go directly to their mailboxes.
 //
