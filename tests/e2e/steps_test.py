@@ -92,7 +92,8 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
     undisturbed(run.steps.text == traced or not re.search(f"{DISTURBED}|too late", run.steps.text + traced),
                 "the steps were written before a late line reached its log")
     assert run.steps.text == traced, "the same code reads the same logs"
-    assert not re.search(r"\d\d:\d\d|\d\.\d|node \d|127\.|slot \d|index \d", run.steps.text), run.steps.text
+    text = run.steps.text.replace("until 0.25 s after the answer", "")  # the same in each run that repeats a message
+    assert not re.search(r"\d\d:\d\d|\d\.\d|node \d|127\.|slot \d|index \d", text), text
     assert "\nPUT colour deep blue (over TCP)\n" in run.steps.text
     assert all(len(line) <= 61 for line in run.steps.lines), "diff -y shows that much"
 
