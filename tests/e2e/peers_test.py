@@ -22,6 +22,20 @@ def test_a_replaced_machine_that_boots_again_does_not_cut_off_its_successor(box,
     one.comes_to_answer("PUT k later", "OK$")
 
 
+def test_a_removed_node_that_starts_on_its_old_directory_serves_nobody_and_has_no_vote(replicas):
+    one, two, removed = replicas.start_all()
+    removed.comes_to_answer("PUT k old", "OK$")
+    removed.kill()  # so it does not learn of its removal
+    change([one, two], REMOVE, 3)
+    one.comes_to_answer("PUT k new", "OK$")
+    two.kill()
+    removed = replicas.start(3)
+    assert removed.ask("GET k").startswith("UNAVAILABLE")
+    assert not one.ask("PUT other value").startswith("OK")
+    replicas.start(2).comes_to_answer("GET k", "VALUE new$")
+    assert removed.ask("GET k").startswith("UNAVAILABLE")
+
+
 @pytest.mark.parametrize("size", [2])
 def test_two_members_work_when_only_one_can_dial_the_other(box, replicas):
     replicas.start_all()
