@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/wire/logfmt_reader.h"
 #include "tools/logs/model/intervals.h"
 
 namespace kv::logs {
